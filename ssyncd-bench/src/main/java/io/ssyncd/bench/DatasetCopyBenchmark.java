@@ -170,7 +170,7 @@ final class DatasetCopyBenchmark {
     try {
       ControlCall.Reply reply =
           ControlCall.send(
-              member.controlSocket(), ControlCall.request(commandName).put("set", SET), TIMEOUT);
+              member.controlSocket(), ControlCall.newRequest(commandName).put("set", SET), TIMEOUT);
       if (reply.exit() != 0) {
         throw new IOException(commandName + ": " + reply.error() + member.describe());
       }

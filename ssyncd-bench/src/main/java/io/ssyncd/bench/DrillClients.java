@@ -103,11 +103,12 @@ final class DrillClients {
    * edits pound.cfg, and a client may change backends if its original backend no longer exists
    * after that edit.
    */
-  long countClientsAllowedToChangeBackend(FarmChange change) {
+  long countClientsAllowedToChangeBackend(FarmChange testCase) {
     return first.entrySet().stream()
-        .filter(one -> one.getKey().change().equals(change))
+        .filter(one -> one.getKey().change().equals(testCase))
         .filter(
-            one -> !change.backendExistsAfterChange(one.getKey().service().path(), one.getValue()))
+            one ->
+                !testCase.backendExistsAfterChange(one.getKey().service().path(), one.getValue()))
         .count();
   }
 

@@ -82,7 +82,7 @@ final class FailoverClients implements AutoCloseable {
       byte[] cookie = FailoverCluster.sessionCookie(client).getBytes(StandardCharsets.US_ASCII);
       String response =
           PoundTraffic.fetchResponse(
-              at, service, service.urlPrefixForPositionInListener(0), cookie, timeoutMs);
+              at, service, service.urlPrefixAsListenerService(0), cookie, timeoutMs);
       String status = response.lines().findFirst().orElse("nothing");
       if (status.contains(" 200 ")) {
         String expectedBackend =

@@ -106,7 +106,7 @@ final class HaproxyPeers implements AutoCloseable {
    * them.
    */
   private void awaitPeers() throws IOException, InterruptedException {
-    sendShareOfRequests(SessionKeyGenerator.withPaddedPrefix("first"), 1, 1, 0, 1);
+    sendShareOfRequests(SessionKeyGenerator.withPrefixPaddedToFixedLength("first"), 1, 1, 0, 1);
     awaitEntryCount(1);
   }
 

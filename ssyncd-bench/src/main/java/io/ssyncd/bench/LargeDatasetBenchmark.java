@@ -256,11 +256,11 @@ final class LargeDatasetBenchmark {
   }
 
   private static ObjectNode newSwitchToMasterRequest() {
-    return ControlCall.request("switch").put("to", "master");
+    return ControlCall.newRequest("switch").put("to", "master");
   }
 
   private static ObjectNode newDatasetRequest(String commandName) {
-    return ControlCall.request(commandName).put("set", SET);
+    return ControlCall.newRequest(commandName).put("set", SET);
   }
 
   private void sendControlRequest(DaemonMember member, ObjectNode request) {

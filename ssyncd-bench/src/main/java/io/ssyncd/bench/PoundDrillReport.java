@@ -25,14 +25,16 @@ final class PoundDrillReport {
    */
   private record Step(
       String name, List<FarmChange> testedFarms, List<ReassignedClient> reassignedClients) {
-    List<ReassignedClient> movedClients(FarmChange change) {
+    List<ReassignedClient> reassignedClientsInTestCase(FarmChange change) {
       return reassignedClients.stream()
           .filter(one -> one.client().change().equals(change))
           .toList();
     }
 
     String formatMovedCount(FarmChange change) {
-      return testedFarms.contains(change) ? Integer.toString(movedClients(change).size()) : "-";
+      return testedFarms.contains(change)
+          ? Integer.toString(reassignedClientsInTestCase(change).size())
+          : "-";
     }
   }
 
@@ -72,7 +74,7 @@ final class PoundDrillReport {
   }
 
   private static void printExamples(Step step, FarmChange change, PrintStream out) {
-    step.movedClients(change).stream()
+    step.reassignedClientsInTestCase(change).stream()
         .limit(EXAMPLES)
         .forEach(
             one ->

@@ -55,7 +55,7 @@ final class ReplicationGapMonitor implements AutoCloseable {
             + " "
             + MAX_SECONDS
             + " "
-            + SessionKeyGenerator.withPaddedPrefix(name).prefix());
+            + SessionKeyGenerator.withPrefixPaddedToFixedLength(name).prefix());
   }
 
   /** Discards the gaps measured so far. */

@@ -17,7 +17,7 @@ record SessionKeyGenerator(String prefix) {
    * Returns a generator whose keys start with the given name, so that different names yield
    * different keys.
    */
-  static SessionKeyGenerator withPaddedPrefix(String name) {
+  static SessionKeyGenerator withPrefixPaddedToFixedLength(String name) {
     return new SessionKeyGenerator(name + "-".repeat(LENGTH - 6 - name.length()));
   }
 

@@ -71,7 +71,7 @@ final class SessionScalingBenchmark {
     printAndRecordResult(out, "followerResidentMb", follower.daemon().residentKb() / 1024.0);
 
     long start = System.nanoTime();
-    leader.sendRequest(ControlCall.request("digest"));
+    leader.sendRequest(ControlCall.newRequest("digest"));
     printAndRecordResult(out, "digestS", LatencyBenchmark.secondsSince(start));
     measureSnapshot(cluster, leader, sessionCount, out);
     printAndRecordResult(out, "diskMb", toMebibytes(directorySizeBytes(follower.dataDirectory())));
@@ -145,7 +145,7 @@ final class SessionScalingBenchmark {
     try {
       ControlCall.send(
           leader.controlSocket(),
-          ControlCall.request("purge").put("address", UNUSED_ADDRESS),
+          ControlCall.newRequest("purge").put("address", UNUSED_ADDRESS),
           TIMEOUT);
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -149,10 +149,10 @@ public class TableBenchmark {
     for (int i = 0; i < BATCH; i++) {
       builder.add(createPut(keyForIndex.apply(i)));
     }
-    return applyOrThrow(builder.encode("lb1", epoch, ++sequence));
+    return applyLogEntryOrThrow(builder.encode("lb1", epoch, ++sequence));
   }
 
-  private Outcome applyOrThrow(byte[] entry) {
+  private Outcome applyLogEntryOrThrow(byte[] entry) {
     Outcome outcome = table.apply(++index, entry);
     if (outcome != Outcome.APPLIED) {
       throw new IllegalStateException("a batch was not applied: " + outcome);
@@ -189,7 +189,7 @@ public class TableBenchmark {
   public Outcome applyRefreshes() {
     byte[] entry = batches.get((int) (++sequence % batches.size()));
     ByteBuffer.wrap(entry).putLong(SEQUENCE_OFFSET, sequence);
-    return applyOrThrow(entry);
+    return applyLogEntryOrThrow(entry);
   }
 
   /** Measures obtaining the checksum of the replicated state, which {@code status} reports. */

@@ -139,7 +139,8 @@ final class ThroughputBenchmark {
     long start = System.nanoTime();
     leader
         .pound(SystemBench.FARM)
-        .generateTraffic(SessionKeyGenerator.withPaddedPrefix(keyPrefix).prefix(), sessions);
+        .generateTraffic(
+            SessionKeyGenerator.withPrefixPaddedToFixedLength(keyPrefix).prefix(), sessions);
     cluster.awaitSessions(SystemBench.FARM, expectedSessions);
     return sessions * 1e9 / (System.nanoTime() - start);
   }
@@ -152,7 +153,7 @@ final class ThroughputBenchmark {
   private void measureHaproxy(Path directory) throws IOException, InterruptedException {
     try (HaproxyPeers peers = new HaproxyPeers(directory)) {
       peers.measureInsertRate(
-          SessionKeyGenerator.withPaddedPrefix("warm"),
+          SessionKeyGenerator.withPrefixPaddedToFixedLength("warm"),
           SESSIONS,
           HaproxyPeers.MAX_KEYS_PER_REQUEST);
       measureAndRecordRate(
@@ -160,28 +161,32 @@ final class ThroughputBenchmark {
           OWN_PID,
           () ->
               peers.measureInsertRate(
-                  SessionKeyGenerator.withPaddedPrefix("client"),
+                  SessionKeyGenerator.withPrefixPaddedToFixedLength("client"),
                   SESSIONS,
                   HaproxyPeers.MAX_KEYS_PER_REQUEST));
       int fewer = SESSIONS / HaproxyPeers.MAX_KEYS_PER_REQUEST;
       measureAndRecordRate(
           "haproxyOneARequest",
           OWN_PID,
-          () -> peers.measureInsertRate(SessionKeyGenerator.withPaddedPrefix("one"), fewer, 1));
+          () ->
+              peers.measureInsertRate(
+                  SessionKeyGenerator.withPrefixPaddedToFixedLength("one"), fewer, 1));
     }
   }
 
   private void measureEtcd(Path directory) throws IOException, InterruptedException {
     try (EtcdCluster members = new EtcdCluster(directory)) {
       members.measurePutRate(
-          SessionKeyGenerator.withPaddedPrefix("warm"), PUTS / 4, ETCD_CLIENTS[0]);
+          SessionKeyGenerator.withPrefixPaddedToFixedLength("warm"), PUTS / 4, ETCD_CLIENTS[0]);
       for (int clients : ETCD_CLIENTS) {
         measureAndRecordRate(
             "etcd" + clients,
             OWN_PID,
             () ->
                 members.measurePutRate(
-                    SessionKeyGenerator.withPaddedPrefix("by" + clients), PUTS, clients));
+                    SessionKeyGenerator.withPrefixPaddedToFixedLength("by" + clients),
+                    PUTS,
+                    clients));
       }
     }
   }

@@ -90,7 +90,7 @@ public final class ReadinessSummary {
     List<String> lines = new ArrayList<>();
     for (MemberView member : status.members()) {
       ReadinessView readiness = member.readiness();
-      boolean older = !readiness.isReportedByMember();
+      boolean older = !readiness.hasMemberReportedItsReadiness();
       for (ComponentReadiness subject : readiness.components()) {
         if (older || subject.isCausedByConfiguration()) {
           lines.add(

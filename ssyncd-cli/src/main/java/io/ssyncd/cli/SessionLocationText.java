@@ -18,7 +18,7 @@ public final class SessionLocationText {
     return listener
         + ", service "
         + serviceLabel(session)
-        + (hasLocalService(session) ? "" : NOT_ON_THIS_HOST);
+        + (isServiceConfiguredLocally(session) ? "" : NOT_ON_THIS_HOST);
   }
 
   /**
@@ -51,13 +51,13 @@ public final class SessionLocationText {
    */
   public static String backendLabelWithAvailability(RecordView session) {
     return backendLabel(session)
-        + (hasLocalService(session) && !session.isBackendConfiguredLocally()
+        + (isServiceConfiguredLocally(session) && !session.isBackendConfiguredLocally()
             ? NOT_ON_THIS_HOST
             : "");
   }
 
   /** Returns whether the session's service is configured on this host. */
-  public static boolean hasLocalService(RecordView session) {
+  public static boolean isServiceConfiguredLocally(RecordView session) {
     return session.isServiceConfiguredLocally();
   }
 }

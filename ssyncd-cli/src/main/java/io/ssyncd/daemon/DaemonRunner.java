@@ -87,7 +87,7 @@ final class DaemonRunner {
   int run() throws IOException, LogRefusedException, InterruptedException {
     CompletableFuture<Void> stopped = new CompletableFuture<>();
     Runtime.getRuntime()
-        .addShutdownHook(Threads.newThread("shutdown", () -> stopOnSignal(stopped)));
+        .addShutdownHook(Threads.newThread("shutdown", () -> requestStopAndAwaitShutdown(stopped)));
     try (SystemdNotifier systemd = SystemdNotifier.start(System.getenv())) {
       do {
         FreeDiskSpaceWaiter disk = new FreeDiskSpaceWaiter(settings);
@@ -149,15 +149,17 @@ final class DaemonRunner {
         ProcessName.renameCurrentProcess("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
         markerProcess =
-            ProcessName.startMarkerProcessIfKernelIsOld(System.getProperty("os.version"), link);
+            ProcessName.startChildWithDaemonNameOnOldKernel(System.getProperty("os.version"), link);
       }
       reload
-          .register(ReloadableKeys.HOOKS, (next, changed) -> hooks.reconfigure(next.hooks()))
-          .register(ReloadableKeys.CONTROL, (next, changed) -> control.reconfigure(next.control()))
-          .register(
+          .registerComponentForConfigKeys(
+              ReloadableKeys.HOOKS, (next, changed) -> hooks.reconfigure(next.hooks()))
+          .registerComponentForConfigKeys(
+              ReloadableKeys.CONTROL, (next, changed) -> control.reconfigure(next.control()))
+          .registerComponentForConfigKeys(
               ReloadableKeys.METRICS,
               (next, changed) -> restartMetricsServer(node, hooks, legacy, optionalServices))
-          .register(
+          .registerComponentForConfigKeys(
               ReloadableKeys.replicationKeyPattern(),
               (next, changed) ->
                   node.exchange(
@@ -209,7 +211,7 @@ final class DaemonRunner {
     LogConfig log = settings.node().log();
     for (FileSet set : settings.files().orElse(List.of())) {
       boolean replicatedHere = set.isHeldBy(log.member(), log.self().witness());
-      reload.register(
+      reload.registerComponentForConfigKeys(
           ReloadableKeys.fileSetKeyPattern(set.name()),
           (next, changed) -> {
             // Apply the reloaded settings only if this member replicates the file set. On other
@@ -316,7 +318,7 @@ final class DaemonRunner {
    * Runs as the shutdown hook, and delays the JVM's exit until the main thread has closed its
    * resources.
    */
-  private void stopOnSignal(CompletableFuture<Void> stopped) {
+  private void requestStopAndAwaitShutdown(CompletableFuture<Void> stopped) {
     // Block the JVM's exit until the daemon has shut down cleanly, even if "ssyncdctl quit" began
     // the shutdown. An earlier exit would drop the connection to Pound abruptly. After such a drop,
     // Pound stops sending session events.

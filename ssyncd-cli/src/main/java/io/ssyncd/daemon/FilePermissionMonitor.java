@@ -104,14 +104,14 @@ final class FilePermissionMonitor implements StatusPart {
   }
 
   /** Returns one warning for each file or directory that other users can modify. */
-  private List<Warning> findFilesWritableByOthers(Path... ownedPaths) {
+  private List<Warning> findFilesWritableByOthers(Path... pathsOwnedByDaemonUser) {
     Map<String, List<String>> settingsByProblem = new TreeMap<>();
-    filesToCheck()
+    pathsToCheckBySettingName()
         .forEach(
             (name, file) -> {
               try {
                 for (Strangers.Way problem :
-                    new Strangers(ownedPaths).ways(Path.of(file.toString()))) {
+                    new Strangers(pathsOwnedByDaemonUser).ways(Path.of(file.toString()))) {
                   settingsByProblem
                       .computeIfAbsent(problem.text(), text -> new ArrayList<>())
                       .add(name);
@@ -133,7 +133,7 @@ final class FilePermissionMonitor implements StatusPart {
    * Returns the files whose permissions are checked, keyed by the name of the setting that
    * configures each file. Each value is a {@code Path} or a {@code String}.
    */
-  private Map<String, Object> filesToCheck() {
+  private Map<String, Object> pathsToCheckBySettingName() {
     Map<String, Object> files = new TreeMap<>();
     if (config != null) {
       files.put("the configuration file", config);

@@ -65,7 +65,7 @@ final class OptionalServices implements AutoCloseable {
 
   Duration extraHandoverTime() {
     return parts.stream()
-        .map(OptionalService::extraHandoverTime)
+        .map(OptionalService::extraTimeForLeadershipTransfer)
         .reduce(Duration.ZERO, Duration::plus);
   }
 

@@ -79,7 +79,7 @@ public final class ReloadHandler implements ControlHandler {
    *
    * @param keyRegex a regular expression that matches the component's configuration keys
    */
-  ReloadHandler register(String keyRegex, Reloadable component) {
+  ReloadHandler registerComponentForConfigKeys(String keyRegex, Reloadable component) {
     components.put(Pattern.compile(keyRegex), component);
     return this;
   }
@@ -129,7 +129,7 @@ public final class ReloadHandler implements ControlHandler {
             restart.removeAll(matchingKeys);
           }
         });
-    appliedKeys.forEach(key -> recordAppliedValue(key, next.values().get(key)));
+    appliedKeys.forEach(key -> rememberAppliedConfigValue(key, next.values().get(key)));
     failedKeys.removeAll(appliedKeys);
     log.info(
         "Reloaded {}. Settings applied: {}. Settings that need a restart: {}.",
@@ -160,7 +160,7 @@ public final class ReloadHandler implements ControlHandler {
     return changed;
   }
 
-  private void recordAppliedValue(String key, @Nullable String value) {
+  private void rememberAppliedConfigValue(String key, @Nullable String value) {
     if (value == null) {
       appliedValues.remove(key);
     } else {

@@ -160,8 +160,8 @@ final class CommandPage {
    * Reduces {@code ${env:NAME:-value}} to {@code value}, so that the page does not depend on the
    * build environment.
    */
-  private static String stripEnvironmentLookup(String fallback) {
-    return fallback.replaceFirst("^\\$\\{env:[^:}]*:-(.*)}$", "$1");
+  private static String stripEnvironmentLookup(String defaultValue) {
+    return defaultValue.replaceFirst("^\\$\\{env:[^:}]*:-(.*)}$", "$1");
   }
 
   /** Returns the subcommands indexed by name, for callers that list them in a different order. */

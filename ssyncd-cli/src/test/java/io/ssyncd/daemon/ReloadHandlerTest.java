@@ -43,8 +43,8 @@ public class ReloadHandlerTest {
     write("hooks.timeout = 5 s");
     handler =
         new ReloadHandler(file, SettingsFile.read(file), read::add)
-            .register("hooks\\..*", (next, changed) -> hooks.addAll(changed))
-            .register(
+            .registerComponentForConfigKeys("hooks\\..*", (next, changed) -> hooks.addAll(changed))
+            .registerComponentForConfigKeys(
                 "metrics\\.listen",
                 (next, changed) -> {
                   throw new IOException("that port is taken");
@@ -122,7 +122,7 @@ public class ReloadHandlerTest {
   }
 
   @Test
-  void reloadAffectsFarmOnlyWhenFarmOrSharedHttpSettingsChange() {
+  void reloadReopensFarmOnlyWhenItsSettingsChanged() {
     Feed shop = Feed.farm("shop");
     Feed other = Feed.farm("my shop");
     assertThat(new ReopenAfterReloadPredicate(Set.of("http.farms.shop.config")))

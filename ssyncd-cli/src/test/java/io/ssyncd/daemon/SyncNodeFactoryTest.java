@@ -16,7 +16,7 @@ class SyncNodeFactoryTest {
   @TempDir Path dir;
 
   @Test
-  void httpSettingsArePassedToPoundLinkConfig() throws Exception {
+  void httpSettingsAreAppliedToPoundConnections() throws Exception {
     Path file =
         Files.writeString(
             dir.resolve("ssyncd.conf"),

@@ -33,7 +33,7 @@ public final class EditHistory {
     deleted.removeIf(path -> !base.containsKey(path) || base.get(path).equals(local.get(path)));
     base.keySet().stream().filter(path -> !local.containsKey(path)).forEach(deleted::add);
     historyByPath.keySet().removeIf(path -> !local.containsKey(path) && !base.containsKey(path));
-    historyByPath.forEach((path, seen) -> trimHistoryThroughInstalledContent(base, path, seen));
+    historyByPath.forEach((path, seen) -> dropEditsUpToInstalledContent(base, path, seen));
     for (TreeEntry entry : local.values()) {
       if (ThreeWayMerge.hasSameContent(entry, base.get(entry.path()))) {
         historyByPath.remove(entry.path());
@@ -53,7 +53,7 @@ public final class EditHistory {
    * removes that entry and all older ones. A later version that restores one of the removed
    * contents then counts as a new change.
    */
-  private static void trimHistoryThroughInstalledContent(
+  private static void dropEditsUpToInstalledContent(
       Map<String, TreeEntry> base, String path, List<TreeEntry> observedEntries) {
     for (int at = observedEntries.size() - 1; at >= 0; at--) {
       if (ThreeWayMerge.hasSameContent(observedEntries.get(at), base.get(path))) {

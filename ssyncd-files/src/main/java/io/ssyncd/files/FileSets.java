@@ -20,7 +20,7 @@ public interface FileSets extends AutoCloseable {
   /**
    * Makes all reachable members reread every file of the set, and then returns the set's status.
    */
-  CompletableFuture<FileSetStatus> verify(String set);
+  CompletableFuture<FileSetStatus> rescanOnReachableMembers(String set);
 
   /** Returns the retained versions, newest first. Never blocks. */
   List<FileSetVersion> history(String set);

@@ -12,7 +12,7 @@ import java.util.function.IntConsumer;
  */
 public interface LocalTree extends AutoCloseable {
   /** Returns the file set's configuration. */
-  FileSet set();
+  FileSet fileSetConfig();
 
   /**
    * Returns whether a scan is due, either because files changed and then stayed unchanged for the
@@ -23,7 +23,7 @@ public interface LocalTree extends AutoCloseable {
 
   /**
    * Returns the milliseconds until the next directory scan may be due. A file change, which the
-   * {@link #onChange} listener signals, can make a scan due sooner. Never blocks.
+   * {@link #setFileChangeListener} listener signals, can make a scan due sooner. Never blocks.
    */
   long millisUntilScanDue();
 
@@ -31,7 +31,7 @@ public interface LocalTree extends AutoCloseable {
    * Sets a listener that another thread calls soon after a file changes. It is called at most a few
    * times per second.
    */
-  void onChange(Runnable listener);
+  void setFileChangeListener(Runnable listener);
 
   /**
    * Returns whether the kernel reports file changes. If not, the inotify watch limit was reached,
@@ -90,9 +90,9 @@ public interface LocalTree extends AutoCloseable {
    * Prepares the live directory for publishing, like {@link #prepareForPublishing(Manifest,
    * boolean)} without {@code force}. Reuses the last scan if no file change was reported since.
    */
-  default Manifest prepareLastScanForPublishing(Manifest before)
+  default Manifest prepareLastScanForPublishing(Manifest previousVersion)
       throws IOException, RefusedException {
-    return prepareForPublishing(before, /* force= */ false);
+    return prepareForPublishing(previousVersion, /* force= */ false);
   }
 
   /**

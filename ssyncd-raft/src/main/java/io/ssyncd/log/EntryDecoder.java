@@ -65,7 +65,7 @@ final class EntryDecoder {
       case EntryCodec.PURGE:
         return readPurge();
       case EntryCodec.SERVICE:
-        return readServiceEntry();
+        return readEntryForOtherStateMachine();
       default:
         throw new UnsupportedEntryException("the log entry has the unknown type " + type);
     }
@@ -90,7 +90,7 @@ final class EntryDecoder {
     return all;
   }
 
-  private Entry readServiceEntry() throws MalformedEntryException {
+  private Entry readEntryForOtherStateMachine() throws MalformedEntryException {
     if (forms.size() != 1) {
       throw reader.malformedException(
           "the log entry names " + forms.size() + " state machines instead of one");

@@ -151,10 +151,10 @@ public record LogConfig(
   }
 
   private LogConfig copyWithNetworkSettings(
-      Optional<TlsFiles> files,
-      List<AddressRange> ranges,
+      Optional<TlsFiles> tlsFiles,
+      List<AddressRange> allowedRanges,
       Optional<Pairing> pairingConfig,
-      Optional<SharedKey> shared) {
+      Optional<SharedKey> sharedKey) {
     return new LogConfig(
         member,
         directory,
@@ -163,10 +163,10 @@ public record LogConfig(
         electionTimeout,
         heartbeat,
         durability,
-        files,
-        ranges,
+        tlsFiles,
+        allowedRanges,
         pairingConfig,
-        shared);
+        sharedKey);
   }
 
   /**

@@ -42,7 +42,7 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    *
    * @param digest empty if this member is the leader, or if the leader has no digest
    */
-  default void learnLeadersConfiguration(Optional<String> digest) {}
+  default void setLeaderProxyConfigDigest(Optional<String> digest) {}
 
   /**
    * Deletes records from the local proxy or kernel after an operator has cleared them from the
@@ -138,7 +138,7 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * @return a map from each feature's description to whether the feature is present. A description
    *     is a noun phrase for operators, has at most 255 bytes, and is the same on all members.
    */
-  default Map<String, Boolean> optionalParts() {
+  default Map<String, Boolean> optionalHostFeatures() {
     return Map.of();
   }
 

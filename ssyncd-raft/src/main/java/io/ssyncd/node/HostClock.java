@@ -125,10 +125,10 @@ public final class HostClock {
 
   /**
    * Returns the cluster time in milliseconds since 1970, which is the local wall-clock time minus
-   * its {@linkplain #errorMillis error}. A step of one member's clock does not change the cluster
-   * time.
+   * its {@linkplain #aheadOfClusterTimeMillis error}. A step of one member's clock does not change
+   * the cluster time.
    */
-  public synchronized long clusterMillis() {
+  public synchronized long clusterTimeMillis() {
     long wall = millis();
     return wall - errorMs;
   }
@@ -141,7 +141,7 @@ public final class HostClock {
    * <p>If no other member's clock is known, only a backward step of this host's clock counts as an
    * error, and gives a negative result (see {@link #behindMillis}).
    */
-  public synchronized long errorMillis() {
+  public synchronized long aheadOfClusterTimeMillis() {
     long unused = millis();
     return errorMs;
   }
@@ -153,7 +153,7 @@ public final class HostClock {
    *     host's monotonic clock, {@link #steadyMillis}
    */
   public synchronized void setPeerClocks(Collection<Long> offsetsFromMonotonicClockMs) {
-    long before = errorMillis();
+    long before = aheadOfClusterTimeMillis();
     peerClockOffsetsMs = List.copyOf(offsetsFromMonotonicClockMs);
     updateClockError();
     if (before - errorMs >= LEAST_JUMP.toMillis()) {
@@ -175,7 +175,7 @@ public final class HostClock {
     long measured =
         peerClockOffsetsMs.isEmpty()
             ? -netBackwardStepMs()
-            : wallMinusMonotonicMs - medianWallMinusMonotonicMs();
+            : wallMinusMonotonicMs - medianMemberClockOffsetMs();
     // Update the offset between this host's clock and cluster time. An offset close to zero counts
     // as zero, and a small change of the offset is ignored, so that measurement jitter does not
     // shift record timestamps.
@@ -186,7 +186,7 @@ public final class HostClock {
     }
   }
 
-  private long medianWallMinusMonotonicMs() {
+  private long medianMemberClockOffsetMs() {
     List<Long> clocks = new ArrayList<>(peerClockOffsetsMs);
     clocks.add(wallMinusMonotonicMs);
     if (clocks.size() % 2 == 0) {
@@ -227,14 +227,14 @@ public final class HostClock {
    * therefore not expire records whose TTL is {@code durationMs}.
    */
   public synchronized boolean wasSetForwardWithin(long durationMs) {
-    return forwardStepsWithinMs(durationMs) > 0;
+    return sumRecentForwardStepsMs(durationMs) > 0;
   }
 
   /**
    * Returns the total size in milliseconds of the forward clock steps within the last {@code
    * durationMs}.
    */
-  public synchronized long forwardStepsWithinMs(long durationMs) {
+  public synchronized long sumRecentForwardStepsMs(long durationMs) {
     long unused = millis();
     long nowMs = steadyMillis();
     long totalMs = 0;

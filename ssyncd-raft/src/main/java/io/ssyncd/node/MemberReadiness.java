@@ -54,7 +54,7 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
    * Creates the readiness of a member that runs ssyncd 1.0.0 or earlier. Such a member sends no
    * readiness report, so the caller passes inferred values.
    */
-  public static MemberReadiness ofMemberWithoutReadinessReport(Map<String, Readiness> subjects) {
+  public static MemberReadiness ofInferredValues(Map<String, Readiness> subjects) {
     return new MemberReadiness(new TreeMap<>(subjects), /* reported= */ false);
   }
 
@@ -62,8 +62,8 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
    * Returns the readiness for one resource, such as a farm. A resource that the member does not
    * list counts as ready.
    */
-  public Readiness get(String subject) {
-    return subjects.getOrDefault(subject, Readiness.READY);
+  public Readiness get(String resource) {
+    return subjects.getOrDefault(resource, Readiness.READY);
   }
 
   /**
@@ -90,16 +90,16 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
   }
 
   /** Returns a copy in which the named resource has the given readiness. */
-  public MemberReadiness with(String subject, Readiness readiness) {
+  public MemberReadiness with(String resource, Readiness readiness) {
     SortedMap<String, Readiness> changed = new TreeMap<>(subjects);
-    changed.put(subject, readiness);
+    changed.put(resource, readiness);
     return new MemberReadiness(changed, reported);
   }
 
   /** Returns a copy without the readiness of the named resource. */
-  public MemberReadiness without(String subject) {
+  public MemberReadiness without(String resource) {
     SortedMap<String, Readiness> changed = new TreeMap<>(subjects);
-    changed.remove(subject);
+    changed.remove(resource);
     return new MemberReadiness(changed, reported);
   }
 

@@ -115,7 +115,7 @@ public record Readiness(
    * Returns a copy that reports the failover impact as a limitation that the operator configured on
    * purpose, and not as a fault.
    */
-  public Readiness asDeliberate() {
+  public Readiness asIntendedByOperator() {
     return new Readiness(impact, reason, backlog, estimate, impact != Impact.NONE);
   }
 

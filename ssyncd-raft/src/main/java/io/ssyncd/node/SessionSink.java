@@ -42,10 +42,10 @@ public interface SessionSink {
    * new local changes or overwrite newer local records.
    *
    * @param order the write parameters for the affected farms, tables or maps, as created by {@link
-   *     WriteOrder#ofServing}
+   *     WriteOrder#ofStandbySyncToLiveProxy}
    * @param records the current replicated values of the added sessions
    */
-  default void writeMerged(WriteOrder order, List<SessionRecord> records)
+  default void writeForwardedRecords(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
     List<ScopeReport> unused = write(order);
   }

@@ -7,10 +7,10 @@ import java.util.List;
 /**
  * Reads record changes from a local Pound proxy or the kernel's tables. A source is started only on
  * the leader, after the replicated state was written locally. At all other times the source is
- * stopped or, if it {@linkplain #supportsStandby supports that}, in standby mode.
+ * stopped or, if it {@linkplain #canReportChangesOnFollower supports that}, in standby mode.
  *
- * <p>One thread calls {@link #start}, {@link #startStandby}, {@link #stop} and {@link #resync}.
- * These methods must return quickly and never wait for the proxy or the kernel.
+ * <p>One thread calls {@link #start}, {@link #startReportingChangesOnFollower}, {@link #stop} and
+ * {@link #resync}. These methods must return quickly and never wait for the proxy or the kernel.
  */
 public interface SessionSource {
   /** Returns the farm, or group of tables or maps, that this source reads. */
@@ -30,11 +30,11 @@ public interface SessionSource {
   void stop();
 
   /**
-   * Returns whether the source implements {@link #startStandby}, and so can report local changes
-   * while this member is a follower. Otherwise the source runs only on the leader. Called once,
-   * after the endpoint is opened.
+   * Returns whether the source implements {@link #startReportingChangesOnFollower}, and so can
+   * report local changes while this member is a follower. Otherwise the source runs only on the
+   * leader. Called once, after the endpoint is opened.
    */
-  default boolean supportsStandby() {
+  default boolean canReportChangesOnFollower() {
     return false;
   }
 
@@ -50,10 +50,10 @@ public interface SessionSource {
    * while it switches modes.
    *
    * @param sinceMs records that were last used before this time must not be reported. For a proxy,
-   *     this is {@linkplain HostClock#clusterMillis cluster time}, the median of the members'
+   *     this is {@linkplain HostClock#clusterTimeMillis cluster time}, the median of the members'
    *     clocks. For other record kinds, it is this host's wall-clock time.
    */
-  default void startStandby(StandbyIntake intake, long sinceMs) {}
+  default void startReportingChangesOnFollower(StandbyIntake intake, long sinceMs) {}
 
   /**
    * Resolves a conflict on a follower: the local record of a session is newer than the replicated
@@ -66,7 +66,7 @@ public interface SessionSource {
    *
    * <p>Must not block, because it is called on one of the member's own threads.
    */
-  default SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {
+  default SessionRecord resolveBackendConflict(SessionRecord local, SessionRecord replicated) {
     return local;
   }
 

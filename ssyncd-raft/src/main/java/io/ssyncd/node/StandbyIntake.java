@@ -21,12 +21,12 @@ public interface StandbyIntake {
    * Returns this member's copy of the replicated records, with timestamps converted to this host's
    * clock. The copy is stale during a network partition.
    */
-  TableView table();
+  TableView replicatedState();
 
   /**
    * Returns whether all members support the newer session format, in which a Pound service has an
    * identifier (label) that does not depend on its position in the configuration file. See {@link
    * Intake#readsLabels}.
    */
-  boolean readsLabels();
+  boolean allMembersSupportServiceLabels();
 }

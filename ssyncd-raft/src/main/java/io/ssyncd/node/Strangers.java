@@ -103,7 +103,7 @@ public final class Strangers {
               + fixCommand
               + path;
     } else if ((writers & GROUP_WRITES) != 0
-        && hasUntrustedMembers(unixAttribute(path, "gid").toString())) {
+        && groupHasUntrustedUsers(unixAttribute(path, "gid").toString())) {
       text =
           "group "
               + unixAttribute(path, "group")
@@ -131,7 +131,7 @@ public final class Strangers {
    * Returns whether a group has an untrusted member. A group that is missing from /etc/group is
    * assumed to have one.
    */
-  private boolean hasUntrustedMembers(String gid) throws IOException {
+  private boolean groupHasUntrustedUsers(String gid) throws IOException {
     // Collects the names of trusted users. The empty string is included, because splitting the
     // member list of a group without members yields one empty name.
     Set<String> names = new HashSet<>(Set.of(""));

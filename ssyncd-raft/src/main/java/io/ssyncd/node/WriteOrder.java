@@ -87,16 +87,17 @@ public record WriteOrder(
    * Creates the parameters of a standby sync write to a proxy that may be serving clients during
    * the write.
    */
-  public static WriteOrder ofServing(TableView table, Set<Scope> scopes, Fence fence) {
+  public static WriteOrder ofStandbySyncToLiveProxy(
+      TableView table, Set<Scope> scopes, Fence fence) {
     return new WriteOrder(
         table, scopes, /* dryRun= */ false, /* force= */ true, fence, /* routine= */ true);
   }
 
   /**
    * Returns whether the destination may be serving clients during the write; see {@link
-   * #ofServing}.
+   * #ofStandbySyncToLiveProxy}.
    */
-  public boolean serving() {
+  public boolean mayTargetBeServingClients() {
     return routine && force;
   }
 

@@ -31,7 +31,7 @@ final class AppliedRequests {
    * The time at which an operator last cleared or purged each farm, table, map or record kind. The
    * times are decoded from the remembered request IDs.
    */
-  private final Map<DropWatermark.Target, Long> watermarks = new HashMap<>();
+  private final Map<DropWatermark.ClearOrPurgeTarget, Long> watermarks = new HashMap<>();
 
   private long hashSum;
 
@@ -82,8 +82,10 @@ final class AppliedRequests {
     if (watermarks.isEmpty()) {
       return OptionalLong.empty();
     }
-    long ofScope = watermarks.getOrDefault(DropWatermark.Target.of(scope.kind(), scope), -1L);
-    long ofKind = watermarks.getOrDefault(DropWatermark.Target.of(scope.kind(), null), -1L);
+    long ofScope =
+        watermarks.getOrDefault(DropWatermark.ClearOrPurgeTarget.of(scope.kind(), scope), -1L);
+    long ofKind =
+        watermarks.getOrDefault(DropWatermark.ClearOrPurgeTarget.of(scope.kind(), null), -1L);
     long latest = Math.max(ofScope, ofKind);
     return latest < 0 ? OptionalLong.empty() : OptionalLong.of(latest);
   }

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param atMs milliseconds since 1970
  */
-public record DropWatermark(Target target, long atMs) {
+public record DropWatermark(ClearOrPurgeTarget target, long atMs) {
   private static final Scope NO_FARM = Scope.farm("(purge watermark)");
 
   /**
@@ -42,18 +42,18 @@ public record DropWatermark(Target target, long atMs) {
    * @param scopeHash a hash of its name, with the lowest bit set so that the hash is never 0; the
    *     value 0 stands for all records of the kind
    */
-  public record Target(int kindCode, int scopeHash) {
+  public record ClearOrPurgeTarget(int kindCode, int scopeHash) {
     /**
      * Identifies the records that a clear or purge command affects: one farm, table or map, or all
      * records of the kind if {@code scope} is null.
      */
-    public static Target of(Kind kind, @Nullable Scope scope) {
+    public static ClearOrPurgeTarget of(Kind kind, @Nullable Scope scope) {
       if (scope == null) {
-        return new Target(kind.code(), 0);
+        return new ClearOrPurgeTarget(kind.code(), 0);
       }
       CRC32C hash = new CRC32C();
       hash.update(scope.name().getBytes(StandardCharsets.UTF_8));
-      return new Target(kind.code(), (int) hash.getValue() | 1);
+      return new ClearOrPurgeTarget(kind.code(), (int) hash.getValue() | 1);
     }
   }
 
@@ -82,7 +82,8 @@ public record DropWatermark(Target target, long atMs) {
       return Optional.empty();
     }
     long high = request.getMostSignificantBits();
-    Target target = new Target((int) (high & 0xFF), (int) request.getLeastSignificantBits());
+    ClearOrPurgeTarget target =
+        new ClearOrPurgeTarget((int) (high & 0xFF), (int) request.getLeastSignificantBits());
     return Optional.of(new DropWatermark(target, high >>> 16));
   }
 }

@@ -115,7 +115,7 @@ public final class SavedTableReader {
   private List<SessionRecord> readBlock() throws IOException {
     Kind kind = Kind.ofCode(from.readU8("kind of a block"));
     Scope scope = new Scope(kind, interner.name(from.readName("name of a scope")));
-    long seed = TableDigest.seed(scope);
+    long seed = TableDigest.hashSeedFor(scope);
     int count = from.readU16("number of records");
     if (count == 0 || count > SavedTable.MAX_BLOCK_RECORDS) {
       throw from.corruptionError("a block has an invalid record count of " + count);

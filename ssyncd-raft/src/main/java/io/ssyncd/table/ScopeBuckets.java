@@ -45,7 +45,7 @@ public final class ScopeBuckets {
     this.bucketStarts = new int[count + 1];
     this.digests = new long[count];
     int[] buckets = new int[recordIndexes.length];
-    long seed = TableDigest.seed(records.scope());
+    long seed = TableDigest.hashSeedFor(records.scope());
     int countedAt = RecordCodec.countedAt(records.scope().kind());
     PackedView.Cursor each = records.encodedCursor();
     for (int i = 0; each.next(); i++) {

@@ -26,7 +26,7 @@ final class ScopeRecordStore {
    */
   ScopeRecordStore(Scope scope, ByteBuffer buffer) {
     this.scope = scope;
-    this.seed = TableDigest.seed(scope);
+    this.seed = TableDigest.hashSeedFor(scope);
     this.buffer = buffer;
     this.records = new PackedMap(RecordCodec.countedAt(scope.kind()));
   }

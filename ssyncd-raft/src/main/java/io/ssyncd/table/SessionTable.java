@@ -394,10 +394,10 @@ public final class SessionTable implements TableView, StateMachine {
     }
   }
 
-  private void notifyListeners(Consumer<TableListener> what) {
+  private void notifyListeners(Consumer<TableListener> notification) {
     for (TableListener listener : listeners) {
       try {
-        what.accept(listener);
+        notification.accept(listener);
       } catch (RuntimeException e) {
         // The entry is already applied, so a bug in a listener must not halt this member while the
         // others continue.

@@ -81,7 +81,7 @@ final class SnapshotReader {
     if (version > 1) {
       readStagedRestore();
     }
-    readScopes(state.scopes);
+    readRecordsOfAllScopes(state.scopes);
     if (forms) {
       readStateMachines();
     }
@@ -187,12 +187,12 @@ final class SnapshotReader {
       UUID request = from.readUuid("restore");
       StagedRestore restoring = new StagedRestore(request, from.readLong("time of a restore"));
       restoring.parts = from.readCount("parts of a restore");
-      readScopes(restoring.scopes);
+      readRecordsOfAllScopes(restoring.scopes);
       state.restoring = restoring;
     }
   }
 
-  private void readScopes(RecordsByScope to) throws IOException {
+  private void readRecordsOfAllScopes(RecordsByScope to) throws IOException {
     int count = from.readCount("number of scopes");
     for (int i = 0; i < count; i++) {
       Kind kind = Kind.ofCode(from.readU8("kind of a scope"));

@@ -151,7 +151,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     to.writeByte(scope.scope().kind().code());
     writeName(scope.scope().name(), to);
     to.writeInt(scope.size());
-    long seed = TableDigest.seed(scope.scope());
+    long seed = TableDigest.hashSeedFor(scope.scope());
     long sum = 0;
     PackedView.Cursor each = scope.encodedCursor();
     while (each.next()) {

@@ -41,7 +41,7 @@ public final class TableDigest {
   private static final long D = 0x94D0_49BB_1331_11EBL;
 
   /** Returns the hash seed for the records of one farm, table or map. */
-  static long seed(Scope scope) {
+  static long hashSeedFor(Scope scope) {
     byte[] name = scope.name().getBytes(StandardCharsets.UTF_8);
     return hash(scope.kind().code(), name, name.length);
   }

@@ -54,7 +54,7 @@ public interface TableView {
    *
    * @param record the local record, with the key under which it would be replicated
    */
-  default boolean isLeftover(SessionRecord record) {
+  default boolean wasLastUsedBeforeClearOrPurge(SessionRecord record) {
     SessionKey key = record.key();
     long droppedMs =
         Math.max(

@@ -48,7 +48,7 @@ class BatchBuilderTest {
   }
 
   @Test
-  void rejectsScopesBeyondTheBatchLimit() throws Exception {
+  void limitsNumberOfFarmsAndTablesPerBatch() throws Exception {
     BatchBuilder builder = new BatchBuilder();
     int addedCount = 0;
     while (builder.add(new Mutation.ClearScope(Scope.table("T" + addedCount)))) {

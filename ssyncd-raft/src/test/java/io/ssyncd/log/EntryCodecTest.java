@@ -144,14 +144,14 @@ class EntryCodecTest {
 
   @ParameterizedTest
   @MethodSource("samples")
-  void flippedBitDecodesOrThrowsMalformedOrUnsupported(Entry entry) {
+  void flippedBitNeverCausesUnexpectedException(Entry entry) {
     corruptEachByteAndDecode(entry, IntStream.range(0, 8).map(bit -> 1 << bit));
   }
 
   @Tag("share-3")
   @ParameterizedTest
   @MethodSource("samples")
-  void corruptedByteDecodesOrThrowsMalformedOrUnsupported(Entry entry) {
+  void corruptedByteNeverCausesUnexpectedException(Entry entry) {
     corruptEachByteAndDecode(entry, IntStream.range(1, 256));
   }
 
@@ -280,7 +280,7 @@ class EntryCodecTest {
   }
 
   @Test
-  void purgeEntryAllowsOnlyDeletesAndZeroPadding() {
+  void rejectsMalformedPurgeEntries() {
     byte[] padded = EntryCodec.encode(new Entry.Purge(List.of(), 10, true));
     padded[padded.length - 1] = 1;
     assertThatThrownBy(() -> EntryCodec.decode(padded))

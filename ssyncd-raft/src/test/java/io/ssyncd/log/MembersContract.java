@@ -106,7 +106,7 @@ public abstract class MembersContract {
   }
 
   @Test
-  void unaddedMemberReportsItIsNoMemberAndDoesNotDisruptCluster() throws Exception {
+  void nodeNotYetAddedDoesNotDisruptCluster() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       cluster.leader().propose("one");
       final long term = cluster.leader().log().status().term();

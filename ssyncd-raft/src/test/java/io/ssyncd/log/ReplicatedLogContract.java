@@ -150,7 +150,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void followerBarrierSeesAllAcknowledgedEntries() throws Exception {
+  void followerSeesAllCommittedEntriesAfterReadBarrier() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node leader = cluster.leader();
       Node follower = cluster.followers().get(0);

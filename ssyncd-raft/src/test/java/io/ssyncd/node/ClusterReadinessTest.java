@@ -137,7 +137,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void memberIsNotReadyIfItLacksFirewallRuleOfLeaderOrOfAllPeers() throws Exception {
+  void memberIsNotReadyIfItLacksLeadersFirewallRule() throws Exception {
     start();
     cluster.endpoint("b", Feed.RECENT).optionalParts = Map.of("a rule", false);
     cluster.endpoint("a", Feed.RECENT).optionalParts = Map.of("a rule", true);
@@ -271,7 +271,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void recordKindExcludedFromPromotionCausesNoReadinessWarning() throws Exception {
+  void noReadinessWarningIfPoundRestoreIsDisabled() throws Exception {
     cluster.order = List.of(Kind.RECENT);
     start();
 
@@ -301,7 +301,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void remembersAcrossRestartThatStandbyProxyShouldRun() throws Exception {
+  void standbyReportsUnreachableProxyEvenAfterDaemonRestart() throws Exception {
     cluster.usesTrackFile = false;
     start();
     cluster.stop("b");
@@ -315,7 +315,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void unreadyMemberMayBecomeLeaderIfItServesClientsAndNoTrackFileIsUsed() throws Exception {
+  void allowsHandoverToUnreadyMemberThatAlreadyServesClients() throws Exception {
     cluster.usesTrackFile = false;
     start();
     cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;

@@ -104,7 +104,7 @@ class ClusterServiceTest {
   }
 
   @Test
-  void plugInStateReachesWitnessAndNewLeaderWaitsUntilPlugInIsReady() throws Exception {
+  void newLeaderWaitsForPlugInThenReplicatesItsState() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "w");
     cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new SummingService()));
     cluster.startAll();
@@ -132,7 +132,7 @@ class ClusterServiceTest {
   }
 
   @Test
-  void leaderPicksLeastLaggingSuccessorAndPlugInCanVetoHandover() throws Exception {
+  void plugInCanVetoLeadershipHandover() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new SummingService()));
     cluster.startAll();

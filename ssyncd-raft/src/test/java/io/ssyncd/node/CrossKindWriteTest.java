@@ -37,7 +37,7 @@ class CrossKindWriteTest extends PromotionFixture {
   }
 
   @Test
-  void farmSessionsCountAsStoredInXtRecentUntilXtRecentReplicationStops() throws Exception {
+  void reportsWhetherPoundSessionsAreCopiedToXtRecent() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     ScriptedEndpoint farm = cluster.farmEndpoint("b");
@@ -51,7 +51,7 @@ class CrossKindWriteTest extends PromotionFixture {
   }
 
   @Test
-  void farmSessionsDoNotCountAsStoredInXtRecentIfPromotionSkipsXtRecent() throws Exception {
+  void reportsPoundSessionsAsNotCopiedIfXtRecentRestoreIsDisabled() throws Exception {
     cluster.order = List.of(Kind.HTTP);
     cluster.startAll();
     mirrorFarmIntoRecentTables("b");
@@ -59,7 +59,7 @@ class CrossKindWriteTest extends PromotionFixture {
   }
 
   @Test
-  void operatorCanWriteXtRecentTableThatIsFilledOnlyFromPoundSessions() throws Exception {
+  void operatorCanFillXtRecentTableFromPoundSessions() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1));

@@ -68,7 +68,7 @@ class DigestsTest {
   }
 
   @Test
-  void leaderComparesDigestsAutomaticallyOnlyAfterChanges() throws Exception {
+  void leaderComparesDigestsOnlyAfterReplicatedStateChanges() throws Exception {
     startLeaderWithTwoSessions();
     await()
         .atMost(AWAIT_TIMEOUT)

@@ -49,7 +49,7 @@ class FirstLeaderTest {
   }
 
   @Test
-  void electedLeaderDefersToVipHolderInNewCluster() throws Exception {
+  void firstLeaderDoesNotTakeVipFromCurrentHolder() throws Exception {
     cluster.addresses.get("a").add(vip);
     // Transfers are refused because b would otherwise hand over leadership at once.
     cluster.log.refuseTransfers(true);
@@ -110,7 +110,7 @@ class FirstLeaderTest {
 
   @Test
   @Tag("long")
-  void leaderOfEmptyClusterDoesNotPreemptVipUntilAllMembersHaveStarted() throws Exception {
+  void firstLeaderDoesNotTakeVipUntilAllMembersHaveStarted() throws Exception {
     cluster.start("b");
     cluster.start("w");
     cluster.log.elect("b");
@@ -208,8 +208,7 @@ class FirstLeaderTest {
   @ParameterizedTest
   @ValueSource(strings = {"a", "w"})
   @Tag("long")
-  void manualTransferInNewClusterWaitsForSessionCommitAndIsNotReversed(String firstElected)
-      throws Exception {
+  void manualLeadershipTransferInNewClusterKeepsSessions(String firstElected) throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
     cluster.farmEndpoint("a").putRecord(session("old client", 1));

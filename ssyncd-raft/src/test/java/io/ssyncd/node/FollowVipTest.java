@@ -131,7 +131,7 @@ class FollowVipTest {
   }
 
   @Test
-  void leaderIngestsAndWarnsBeforeFirstKeepalivedNotification() throws Exception {
+  void leaderReplicatesButWarnsWhileVipLocationIsUnknown() throws Exception {
     cluster.usesNotifyFifo = true;
     cluster.startAll();
     cluster.electAndAwaitIngest("a");

@@ -254,7 +254,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void pausesPoundSyncOnFormerLeader() throws Exception {
+  void formerLeaderPausesWritesToItsPound() throws Exception {
     startWithLeaderA();
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     recentEndpoint("a").putRecord(entry("T", 1, 5));
@@ -322,7 +322,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void memberElectedDuringStandbySyncAbortsItBeforePromotionWrite() throws Exception {
+  void newLeaderAbortsStandbySyncBeforeRestoringSessions() throws Exception {
     cluster.startAll();
     CountDownLatch gate = new CountDownLatch(1);
     cluster.farmEndpoint("b").midWriteGate = gate;
@@ -351,7 +351,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void lateStandbySyncFailureDoesNotAffectPromotionState() throws Exception {
+  void lateStandbySyncFailureDoesNotDisturbNewLeader() throws Exception {
     cluster.startAll();
     CountDownLatch first = new CountDownLatch(1);
     CountDownLatch second = new CountDownLatch(1);

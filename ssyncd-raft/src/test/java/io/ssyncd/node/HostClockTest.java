@@ -69,7 +69,7 @@ class HostClockTest {
   }
 
   @Test
-  void treatsBackwardStepOfMoreThanADayAsCorrection() {
+  void backwardClockStepOverOneDayIsNotReportedAsLag() {
     wallOffsetMs -= 25 * HOUR;
     assertThat(clock.behindMillis()).isZero();
   }
@@ -82,28 +82,28 @@ class HostClockTest {
       clock.setPeerClocks(peers);
       for (long stepMs : new long[] {HOUR, -2 * HOUR, HOUR}) {
         wallOffsetMs += stepMs;
-        assertThat(clock.clusterMillis()).as("%d peers", peers.size()).isEqualTo(rightMs);
+        assertThat(clock.clusterTimeMillis()).as("%d peers", peers.size()).isEqualTo(rightMs);
       }
-      assertThat(clock.errorMillis()).isZero();
+      assertThat(clock.aheadOfClusterTimeMillis()).isZero();
     }
   }
 
   @Test
   void clusterTimeIsUnaffectedWhenOnlyOnePeerClockJumps() {
     clock.setPeerClocks(List.of(wallOffsetMs + HOUR));
-    assertThat(clock.errorMillis()).isZero();
+    assertThat(clock.aheadOfClusterTimeMillis()).isZero();
     clock.setPeerClocks(List.of(wallOffsetMs + HOUR, wallOffsetMs));
-    assertThat(clock.errorMillis()).isZero();
+    assertThat(clock.aheadOfClusterTimeMillis()).isZero();
   }
 
   @Test
   void clusterTimeFollowsPeerClocksWhileLocalClockIsWrongSinceStartup() {
     clock.setPeerClocks(List.of(wallOffsetMs + HOUR, wallOffsetMs + HOUR));
-    assertThat(clock.errorMillis()).isEqualTo(-HOUR);
+    assertThat(clock.aheadOfClusterTimeMillis()).isEqualTo(-HOUR);
     assertThat(clock.wasSetForwardWithin(1000)).as("cluster time stepped forward").isTrue();
 
     wallOffsetMs += HOUR;
-    assertThat(clock.errorMillis()).isZero();
+    assertThat(clock.aheadOfClusterTimeMillis()).isZero();
   }
 
   @Test
@@ -111,19 +111,19 @@ class HostClockTest {
     long rightMs = wallOffsetMs;
     wallOffsetMs += HOUR + 500;
     clock.setPeerClocks(List.of(rightMs + 20, rightMs + 20));
-    long error = clock.errorMillis();
+    long error = clock.aheadOfClusterTimeMillis();
     clock.setPeerClocks(List.of(rightMs - 20, rightMs - 20));
-    assertThat(clock.errorMillis()).isEqualTo(error).isEqualTo(HOUR);
+    assertThat(clock.aheadOfClusterTimeMillis()).isEqualTo(error).isEqualTo(HOUR);
   }
 
   @Test
-  void sumOfForwardClockStepsStaysCorrectWhenStepHistoryOverflows() {
+  void sumsManyForwardClockStepsCorrectly() {
     for (int i = 0; i < 40; i++) {
       wallOffsetMs += 3_000;
       advance(1_000);
-      assertThat(clock.forwardStepsWithinMs(0)).isEqualTo(3_000);
+      assertThat(clock.sumRecentForwardStepsMs(0)).isEqualTo(3_000);
     }
-    assertThat(clock.forwardStepsWithinMs(1_000)).isEqualTo(6_000);
-    assertThat(clock.forwardStepsWithinMs(HOUR)).isEqualTo(120_000);
+    assertThat(clock.sumRecentForwardStepsMs(1_000)).isEqualTo(6_000);
+    assertThat(clock.sumRecentForwardStepsMs(HOUR)).isEqualTo(120_000);
   }
 }

@@ -116,7 +116,7 @@ class LeadersClockTest {
   }
 
   @Test
-  void followersPreserveEntryAgeDespiteLeaderClockOffset() {
+  void followersConvertRecordTimestampsFromLeadersClock() {
     addEntriesOnLeaderAndAwaitSync();
     RecentEntry written = (RecentEntry) recent("b").localRecords.get(entry(7, 0).key());
 
@@ -131,7 +131,7 @@ class LeadersClockTest {
    * again.
    */
   @Test
-  void newLeaderRebasesTimestampsOfAllRecordKindsOnce() {
+  void newLeaderConvertsEachTimestampToItsClockOnlyOnce() {
     OpaqueKey key = new OpaqueKey(new Scope(Kind.CUSTOM, "m"), Bytes.utf8("k"));
     cluster
         .endpoint("a", CUSTOM_FEED)
@@ -151,7 +151,7 @@ class LeadersClockTest {
   }
 
   @Test
-  void newLeaderRebasesTimestampsToItsClockBeforeIngesting() {
+  void newLeaderConvertsTimestampsToItsOwnClock() {
     addEntriesOnLeaderAndAwaitSync();
     cluster.electAndAwaitIngest("b");
     for (String name : List.of("a", "b", "c")) {

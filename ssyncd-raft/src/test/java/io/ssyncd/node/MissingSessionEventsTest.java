@@ -132,7 +132,7 @@ class MissingSessionEventsTest {
   }
 
   @Test
-  void doesNotHandBackToVipHolderWithoutSessionEvents() throws Exception {
+  void leadershipDoesNotReturnToVipHolderWhosePoundSendsNoEvents() throws Exception {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
     cluster = new TestCluster(directory, "a", "b");
     cluster.vip = List.of(vip);

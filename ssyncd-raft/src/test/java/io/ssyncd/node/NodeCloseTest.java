@@ -112,7 +112,7 @@ class NodeCloseTest {
   }
 
   @Test
-  void closeWaitsForJustStoppedFeedToClose() throws Exception {
+  void closeWaitsForPoundConnectionThatIsStillClosing() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     ScriptedEndpoint pound = cluster.farmEndpoint("a");

@@ -93,7 +93,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void slowSinkDelaysOnlyLaterRecordKindsAndOnlyUntilDeadline() throws Exception {
+  void slowPoundDelaysXtRecentRestoreOnlyUntilDeadline() throws Exception {
     cluster.feeds = List.of(F1, F2, Feed.RECENT);
     cluster.deadline = Duration.ofMillis(300);
     CountDownLatch gate = new CountDownLatch(1);
@@ -128,7 +128,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void recordKindExcludedFromPromotionIsStillIngested() throws Exception {
+  void newLeaderReplicatesXtRecentEvenIfItsRestoreIsDisabled() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.HTTP);
     cluster.startAll();

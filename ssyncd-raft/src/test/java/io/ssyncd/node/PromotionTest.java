@@ -77,7 +77,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderResumesReplicatingAfterFormerLeadersEpochStartCommitsLate() throws Exception {
+  void leaderKeepsReplicatingAfterFormerLeadersDelayedProposalCommits() throws Exception {
     cluster.startAll();
     cluster.log.holdProposals("a");
     cluster.log.elect("a");
@@ -98,7 +98,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void reelectedLeaderReplicatesAlthoughItsOldEpochStartCommitsLate() throws Exception {
+  void reelectedLeaderReplicatesDespiteDelayedProposalFromEarlierTerm() throws Exception {
     cluster.startAll();
     cluster.log.holdProposals("a");
     cluster.log.elect("a");
@@ -114,7 +114,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void newLeaderRetriesEpochStartEntryIfProposalOrResponseIsLost() throws Exception {
+  void newLeaderRetriesFirstProposalAfterMessageLoss() throws Exception {
     cluster.startAll();
     cluster.log.loseProposals("a", 2);
     cluster.log.dropResponses("a", 2);
@@ -155,7 +155,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void withoutAMajorityTheLeaderStopsIngestingAndResumesInTheSameEpoch() throws Exception {
+  void leaderPausesReplicationUntilQuorumReturns() throws Exception {
     startWithSessionsOnLeaderA(2);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.isolate("b");
@@ -305,7 +305,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void batchSequenceGapStartsNewEpochWithoutLoss() throws Exception {
+  void leaderRecoversSessionsOfBatchMissingFromLog() throws Exception {
     startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.acknowledgeWithoutCommitting("a", 1);
@@ -320,7 +320,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderStartsNewEpochIfBatchItDidNotProposeCommitsUnderItsName() throws Exception {
+  void leaderKeepsReplicatingAfterUnexpectedBatchCommits() throws Exception {
     startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.commit(
@@ -333,7 +333,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderResumesReplicatingAfterAnotherMemberStartsAnEpoch() throws Exception {
+  void leaderResumesReplicatingAfterFollowerClaimsWriteAccess() throws Exception {
     startWithSessionsOnLeaderA(1);
     cluster.log.commit(EntryCodec.encode(new Entry.Open("b", UUID.randomUUID())));
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("start") == 2);

@@ -108,7 +108,7 @@ class QuorumLossRecoveryTest {
   }
 
   @Test
-  void followerWithVipWritesLastKnownStateAfterDeadline() throws Exception {
+  void vipHolderWithoutQuorumRestoresSessionsFromLocalReplica() throws Exception {
     cluster.deadline = Duration.ofMillis(300);
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
@@ -128,7 +128,7 @@ class QuorumLossRecoveryTest {
   }
 
   @Test
-  void reclaimsLeadershipIfDeposedBeforeLocalSessionsAreCommitted() throws Exception {
+  void deposedLeaderReclaimsLeadershipToCommitItsSessions() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");
@@ -170,7 +170,7 @@ class QuorumLossRecoveryTest {
   }
 
   @Test
-  void writesPoundThatBecomesReachableWithoutQuorum() throws Exception {
+  void vipHolderWithoutQuorumRetriesRestoreUntilPoundIsReachable() throws Exception {
     cluster.feeds = List.of(F1, F2);
     startLeaderWithSessions();
     ScriptedEndpoint late = cluster.endpoint("b", F2);

@@ -48,7 +48,7 @@ class RefusedRecordsLogTest extends PromotionFixture {
   }
 
   @Test
-  void aPromotionThatRefusedRecordsIsNotReportedAsComplete() throws Exception {
+  void newLeaderLogsNumberOfRecordsItCouldNotRestore() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").refusals = 2;
     try (CapturedLog log = CapturedLog.startCapturing(PromotionState.class)) {

@@ -177,7 +177,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   }
 
   @Override
-  public Map<String, Boolean> optionalParts() {
+  public Map<String, Boolean> optionalHostFeatures() {
     return optionalParts;
   }
 
@@ -240,12 +240,12 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   }
 
   @Override
-  public boolean supportsStandby() {
+  public boolean canReportChangesOnFollower() {
     return supportsStandby;
   }
 
   @Override
-  public void startStandby(StandbyIntake to, long sinceMs) {
+  public void startReportingChangesOnFollower(StandbyIntake to, long sinceMs) {
     events.add("standby");
     standby = to;
     intake = null;
@@ -326,10 +326,10 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   }
 
   @Override
-  public void writeMerged(WriteOrder order, List<SessionRecord> records)
+  public void writeForwardedRecords(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
     mergedRecords.addAll(records);
-    SessionSink.super.writeMerged(order, records);
+    SessionSink.super.writeForwardedRecords(order, records);
   }
 
   private List<ScopeReport> guardedWrite(WriteOrder order)

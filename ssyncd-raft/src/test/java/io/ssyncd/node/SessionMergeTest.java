@@ -110,7 +110,9 @@ class SessionMergeTest {
     cluster.awaitSessionCountOnAll(1);
     until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
     until(() -> metric("b", "sessions_forwarded") == 1 && forwardQueueDepth("b") == 0);
-    assertThat(cluster.farmEndpoint("a").orders).last().matches(WriteOrder::serving);
+    assertThat(cluster.farmEndpoint("a").orders)
+        .last()
+        .matches(WriteOrder::mayTargetBeServingClients);
     assertThat(cluster.farmEndpoint("a").count("start"))
         .as("the source was not interrupted")
         .isEqualTo(1);
@@ -251,7 +253,7 @@ class SessionMergeTest {
   }
 
   @Test
-  void sessionsCreatedDuringALeaderRefillAreCommittedImmediately() throws Exception {
+  void leaderReplicatesNewSessionsWhileRefillingRestartedPound() throws Exception {
     startLedByA();
     ScriptedEndpoint pound = cluster.farmEndpoint("a");
     pound.gate = new CountDownLatch(1);
@@ -275,7 +277,7 @@ class SessionMergeTest {
 
   /** The leader moves sessions to labelled keys as soon as all members support labels. */
   @Test
-  void mergedSessionIsWrittenIfItsKeyChangesWhileItIsQueued() throws Exception {
+  void leaderWritesForwardedSessionEvenIfItsKeyChanges() throws Exception {
     startLedByA();
     ScriptedEndpoint pound = cluster.farmEndpoint("a");
     HttpSession first = session("first", 5);
@@ -294,7 +296,7 @@ class SessionMergeTest {
     until(() -> replicatedSession("a", "old-key") == null);
     stalled.countDown();
 
-    until(() -> pound.orders.stream().filter(WriteOrder::serving).count() == 2);
+    until(() -> pound.orders.stream().filter(WriteOrder::mayTargetBeServingClients).count() == 2);
     assertThat(pound.mergedRecords).containsExactly(first, moved);
   }
 
@@ -341,7 +343,9 @@ class SessionMergeTest {
     cluster.farmEndpoint("c").putRecord(session("k", 5));
 
     until(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
-    assertThat(cluster.farmEndpoint("b").orders).last().matches(WriteOrder::serving);
+    assertThat(cluster.farmEndpoint("b").orders)
+        .last()
+        .matches(WriteOrder::mayTargetBeServingClients);
     assertThat(cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT)).isFalse();
   }
 }

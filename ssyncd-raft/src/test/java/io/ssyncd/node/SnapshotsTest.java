@@ -111,7 +111,7 @@ class SnapshotsTest {
   }
 
   @Test
-  void truncatedFileChangesNothingAndLeavesNoUnfinishedRestore() throws Exception {
+  void restoreFromTruncatedFileChangesNothing() throws Exception {
     byte[] file = save("a");
     String before = cluster.node("a").table().digest(Scope.farm("f1"));
     byte[] cut = Arrays.copyOf(file, file.length - 3);

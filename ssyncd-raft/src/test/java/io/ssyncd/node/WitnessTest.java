@@ -30,7 +30,7 @@ class WitnessTest {
   }
 
   @Test
-  void witnessTransfersLeadershipAndNeverOpensAnEpoch() {
+  void electedWitnessHandsOverLeadershipWithoutReplicating() {
     cluster.log.elect("w");
     await().atMost(AWAIT_TIMEOUT).until(() -> !"w".equals(cluster.log.leader()));
     cluster.awaitState(cluster.log.leader(), NodeState.INGESTING);

@@ -31,7 +31,8 @@ class DropWatermarkTest {
   }
 
   private void watermark(Kind kind, @Nullable Scope scope, long atMs) {
-    UUID request = new DropWatermark(DropWatermark.Target.of(kind, scope), atMs).newRequestId();
+    UUID request =
+        new DropWatermark(DropWatermark.ClearOrPurgeTarget.of(kind, scope), atMs).newRequestId();
     apply(new Entry.Command(request, DropWatermark.NO_OP));
   }
 
@@ -49,13 +50,13 @@ class DropWatermarkTest {
   }
 
   @Test
-  void sessionLastUsedBeforePurgeCountsAsStaleAfterSnapshotIsLoaded() throws IOException {
+  void purgedSessionStillCountsAsStaleAfterSnapshotLoad() throws IOException {
     watermark(Kind.HTTP, SHOP, AT_MS);
 
     SessionTable restarted = fromSnapshot();
-    assertThat(restarted.isLeftover(session("shop", AT_MS))).isTrue();
-    assertThat(restarted.isLeftover(session("shop", AT_MS + 1))).isFalse();
-    assertThat(restarted.isLeftover(session("blog", AT_MS))).isFalse();
+    assertThat(restarted.wasLastUsedBeforeClearOrPurge(session("shop", AT_MS))).isTrue();
+    assertThat(restarted.wasLastUsedBeforeClearOrPurge(session("shop", AT_MS + 1))).isFalse();
+    assertThat(restarted.wasLastUsedBeforeClearOrPurge(session("blog", AT_MS))).isFalse();
     assertThat(restarted.forms()).as("formats that older releases cannot read").isEmpty();
   }
 
@@ -65,11 +66,11 @@ class DropWatermarkTest {
     apply(new Entry.Batch("lb1", index, 1, List.of(new Mutation.Put(session("shop", AT_MS - 9)))));
     watermark(Kind.HTTP, SHOP, AT_MS);
 
-    assertThat(table.isLeftover(session("shop", AT_MS - 1))).isFalse();
+    assertThat(table.wasLastUsedBeforeClearOrPurge(session("shop", AT_MS - 1))).isFalse();
   }
 
   @Test
-  void farmUsesLaterOfItsOwnClearTimeAndClearTimeOfAllFarms() {
+  void farmReportsLatestTimeItsSessionsWereCleared() {
     watermark(Kind.HTTP, SHOP, AT_MS + 2);
     watermark(Kind.HTTP, SHOP, AT_MS);
     watermark(Kind.HTTP, null, AT_MS + 1);
@@ -80,7 +81,7 @@ class DropWatermarkTest {
   }
 
   @Test
-  void clearTimeIsForgottenWhenItsRequestLeavesDeduplicationHistory() throws IOException {
+  void forgetsTimeOfClearCommandAfterManyLaterRequests() throws IOException {
     watermark(Kind.HTTP, SHOP, AT_MS + 1);
     watermark(Kind.HTTP, SHOP, AT_MS);
     for (int i = 1; i < AppliedRequests.MAX_REQUESTS; i++) {

@@ -101,7 +101,7 @@ class OtherKindsTest {
   }
 
   @Test
-  void additionalStateMachineIsIncludedInDigestAndSnapshot() throws Exception {
+  void digestAndSnapshotIncludePlugInStateMachine() throws Exception {
     String before = table.digest();
 
     assertThat(table.apply(1, serviceEntry(0))).isEqualTo(Outcome.CONFLICT);
@@ -166,7 +166,7 @@ class OtherKindsTest {
   }
 
   @Test
-  void backupFileCountsAndContainsCustomRecords() throws Exception {
+  void backupFileIncludesCustomRecords() throws Exception {
     open();
     OpaqueRecord record = new OpaqueRecord(KEY, 5, Bytes.EMPTY);
     table.apply(2, EntryCodec.encode(batch(1, new Mutation.Put(record))));

@@ -123,14 +123,14 @@ class SessionTableTest {
   }
 
   @Test
-  void rejectsBatchesBeforeFirstEpochStarts() {
+  void rejectsBatchesUntilALeaderHasAnnouncedItself() {
     assertThat(apply(batch("lb1", 0, 1, "a"))).isEqualTo(Outcome.STALE_EPOCH);
     assertThat(table.counts()).isEmpty();
     assertThat(table.ingester()).isNull();
   }
 
   @Test
-  void rejectsBatchesOfPreviousMemberAfterAnotherMemberStartsEpoch() {
+  void rejectsBatchesOfFormerLeaderOnceNewLeaderAnnouncesItself() {
     openEpoch("lb2");
     openEpoch("lb1");
     assertThat(apply(batch("lb2", 11, 1, "a"))).isEqualTo(Outcome.STALE_EPOCH);
@@ -138,7 +138,7 @@ class SessionTableTest {
   }
 
   @Test
-  void retriedEpochStartEntryDoesNotStartAnotherEpoch() {
+  void duplicateLeaderAnnouncementIsIgnored() {
     Entry.Open first = openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a"));
     assertThat(apply(first)).isEqualTo(Outcome.DUPLICATE);
@@ -178,7 +178,7 @@ class SessionTableTest {
   }
 
   @Test
-  void stoppingFarmReplicationMovesFarmFromStartedToStoppedSet() {
+  void tracksWhichFarmsHaveReplicationStartedOrStopped() {
     apply(command(new Entry.Operation.StartFeed(Feed.farm("f1"))));
     apply(command(new Entry.Operation.StopFeed(Feed.RECENT)));
     assertThat(table.startedFeeds()).containsExactly(Feed.farm("f1"));
@@ -225,7 +225,7 @@ class SessionTableTest {
   }
 
   @Test
-  void digestCheckpointKeepsDigestOfStateAtItsLogIndex() {
+  void checkpointEntryRecordsCurrentStateDigest() {
     openEpoch("lb1");
     String before = table.digest();
     UUID request = UUID.randomUUID();

@@ -32,7 +32,7 @@ class TableDigestTest {
     ByteBuffer bytes = ByteBuffer.allocate(RecordCodec.size(record));
     RecordCodec.write(record, bytes);
     return TableDigest.hash(
-        TableDigest.seed(record.key().scope()), bytes.array(), bytes.position());
+        TableDigest.hashSeedFor(record.key().scope()), bytes.array(), bytes.position());
   }
 
   private static HttpSession http(

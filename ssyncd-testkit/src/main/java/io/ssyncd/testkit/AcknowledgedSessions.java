@@ -59,7 +59,7 @@ public final class AcknowledgedSessions implements AutoCloseable {
    * Returns the {@link System#nanoTime} at which the first key with the prefix was seen, or empty
    * if there is none.
    */
-  public OptionalLong firstSeenNanos(String keyPrefix) {
+  public OptionalLong earliestSeenNanosOfKeysWithPrefix(String keyPrefix) {
     return firstSeen.entrySet().stream()
         .filter(seen -> seen.getKey().startsWith(keyPrefix))
         .mapToLong(Map.Entry::getValue)
@@ -72,7 +72,7 @@ public final class AcknowledgedSessions implements AutoCloseable {
     try {
       ControlCall.Reply table =
           member.sendRequest(
-              ControlCall.request("show")
+              ControlCall.newRequest("show")
                   .put("kind", "http")
                   .put("scope", farm)
                   .put("reveal", true));

@@ -44,7 +44,7 @@ public final class ControlCall {
   public record Reply(int exit, List<JsonNode> items, JsonNode result, @Nullable String error) {}
 
   /** Returns a request that contains only the command name. The caller adds the arguments. */
-  public static ObjectNode request(String commandName) {
+  public static ObjectNode newRequest(String commandName) {
     return JsonNodeFactory.instance.objectNode().put("verb", commandName);
   }
 

@@ -173,7 +173,7 @@ public final class DaemonCluster implements AutoCloseable {
    * <p>A Pound can stop sending events when its daemon is killed, and resumes only after a restart.
    * If that has happened on every member, the test could not replicate any new session.
    */
-  public void restartPoundIfAllPoundsStoppedEvents(DaemonMember killedMember) {
+  public void restartPoundIfNoPoundSendsEvents(DaemonMember killedMember) {
     killedMember
         .pounds()
         .forEach(

@@ -203,7 +203,7 @@ public final class DaemonMember implements AutoCloseable {
   public Optional<JsonNode> status() {
     try {
       return isAliveAndNotSuspended()
-          ? Optional.of(sendRequest(ControlCall.request("status")).result())
+          ? Optional.of(sendRequest(ControlCall.newRequest("status")).result())
           : Optional.empty();
     } catch (IOException absent) {
       return Optional.empty();

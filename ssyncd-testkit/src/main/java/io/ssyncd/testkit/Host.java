@@ -56,9 +56,9 @@ public record Host(String address, List<String> commandPrefix) {
   }
 
   /** Returns the command line that runs the given command on this host. */
-  public List<String> buildCommandLine(String... words) {
+  public List<String> buildCommandLine(String... programAndArguments) {
     List<String> command = new ArrayList<>(commandPrefix);
-    command.addAll(List.of(words));
+    command.addAll(List.of(programAndArguments));
     return command;
   }
 }

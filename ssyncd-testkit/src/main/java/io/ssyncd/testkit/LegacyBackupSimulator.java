@@ -144,8 +144,8 @@ public final class LegacyBackupSimulator implements AutoCloseable {
     }
   }
 
-  private static String readLengthPrefixedString(ByteBuffer in, int lengthAdjustment) {
-    byte[] bytes = new byte[(in.get() & 0xff) + lengthAdjustment];
+  private static String readLengthPrefixedString(ByteBuffer in, int bytesBeyondDeclaredLength) {
+    byte[] bytes = new byte[(in.get() & 0xff) + bytesBeyondDeclaredLength];
     in.get(bytes);
     return new String(bytes, StandardCharsets.ISO_8859_1);
   }

@@ -140,7 +140,7 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   /** Adds an IP address to the loopback interface, so that packets can be sent from it. */
-  public void addAddress(String address) throws IOException, InterruptedException {
+  public void addLoopbackAddress(String address) throws IOException, InterruptedException {
     boolean v6 = address.indexOf(':') >= 0;
     List<String> command = new ArrayList<>(List.of("ip", "addr", "replace"));
     command.add(address + (v6 ? "/128" : "/32"));

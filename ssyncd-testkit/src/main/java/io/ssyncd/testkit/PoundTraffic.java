@@ -49,8 +49,8 @@ public final class PoundTraffic {
     Farm.Service to = (listener < 0 ? farm.globalServices() : at.services()).get(service);
     String path =
         listener < 0
-            ? to.urlPrefixForGlobalServicePosition(service)
-            : to.urlPrefixForPositionInListener(service);
+            ? to.urlPrefixAsGlobalService(service)
+            : to.urlPrefixAsListenerService(service);
     String response = fetchResponse(new InetSocketAddress(at.address(), at.port()), to, path, key);
     return response.lines().findFirst().orElse("");
   }

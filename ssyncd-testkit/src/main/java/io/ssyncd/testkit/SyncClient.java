@@ -62,7 +62,7 @@ public final class SyncClient implements Closeable {
       closedByPeer = true;
     }
     if (!closedByPeer) {
-      receiveWithin(timeout.toMillis());
+      awaitAndBufferData(timeout.toMillis());
     }
     return !closedByPeer;
   }
@@ -79,7 +79,7 @@ public final class SyncClient implements Closeable {
   public byte[] read(int count, Duration timeout) throws IOException {
     long end = System.nanoTime() + timeout.toNanos();
     while (received.size() < count && !closedByPeer && System.nanoTime() < end) {
-      receiveWithin(Math.max(1, (end - System.nanoTime()) / 1_000_000));
+      awaitAndBufferData(Math.max(1, (end - System.nanoTime()) / 1_000_000));
     }
     byte[] all = received.toByteArray();
     received.reset();
@@ -92,7 +92,7 @@ public final class SyncClient implements Closeable {
 
   /** Reads until no data has arrived for the given duration, and returns the bytes. */
   public byte[] readUntilQuiet(Duration idleTime) throws IOException {
-    while (!closedByPeer && receiveWithin(idleTime.toMillis())) {
+    while (!closedByPeer && awaitAndBufferData(idleTime.toMillis())) {
       // Nothing to do here: receiveWithin has already buffered the data.
     }
     byte[] all = received.toByteArray();
@@ -155,7 +155,7 @@ public final class SyncClient implements Closeable {
   }
 
   /** Waits for data and buffers it. Returns false after a timeout or at end of stream. */
-  private boolean receiveWithin(long millis) throws IOException {
+  private boolean awaitAndBufferData(long millis) throws IOException {
     if (selector.select(millis) == 0) {
       return false;
     }

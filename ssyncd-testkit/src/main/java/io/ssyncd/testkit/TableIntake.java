@@ -57,7 +57,8 @@ public final class TableIntake implements Intake {
    */
   public synchronized void recordBulkDeletionTime(Scope scope, long atMs) {
     UUID request =
-        new DropWatermark(DropWatermark.Target.of(scope.kind(), scope), atMs).newRequestId();
+        new DropWatermark(DropWatermark.ClearOrPurgeTarget.of(scope.kind(), scope), atMs)
+            .newRequestId();
     table.apply(
         table.appliedIndex() + 1,
         EntryCodec.encode(new Entry.Command(request, DropWatermark.NO_OP)));

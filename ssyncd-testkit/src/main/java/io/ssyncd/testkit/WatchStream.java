@@ -53,7 +53,8 @@ public final class WatchStream implements AutoCloseable {
     SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
     channel.connect(UnixDomainSocketAddress.of(control));
     byte[] request =
-        (ControlCall.request("watch").put("reveal", true) + "\n").getBytes(StandardCharsets.UTF_8);
+        (ControlCall.newRequest("watch").put("reveal", true) + "\n")
+            .getBytes(StandardCharsets.UTF_8);
     channel.write(ByteBuffer.wrap(request));
     WatchStream stream = new WatchStream(channel);
     Thread reader = new Thread(() -> stream.readEventsUntilClosed(listener), "watch " + control);

@@ -13,7 +13,7 @@ class ProtocolCapturesTest {
   }
 
   @Test
-  void aCaptureIsFoundByItsNumber() {
+  void findsCaptureFileByNumericPrefix() {
     assertThat(ProtocolCaptures.readCapture("10"))
         .isEqualTo(ProtocolCaptures.readCapture("10_SESS_ADD_parm"))
         .hasSize(43);

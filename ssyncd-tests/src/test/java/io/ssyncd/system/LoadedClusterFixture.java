@@ -58,7 +58,7 @@ public abstract class LoadedClusterFixture {
         "a client of the next leader acknowledged",
         () ->
             followers.stream()
-                .map(one -> acknowledged.firstSeenNanos(clients.keyPrefix(one)))
+                .map(one -> acknowledged.earliestSeenNanosOfKeysWithPrefix(clients.keyPrefix(one)))
                 .filter(OptionalLong::isPresent)
                 .map(OptionalLong::getAsLong)
                 .findFirst());

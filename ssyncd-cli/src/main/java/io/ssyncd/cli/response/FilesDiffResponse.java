@@ -36,7 +36,7 @@ public final class FilesDiffResponse extends JsonView {
    * Returns a text that describes the files in this host's copy of the file set that cannot be
    * replicated.
    */
-  public String unreplicatedFilesText() {
+  public String unreplicableFilesDescription() {
     return stringField(WITHHELD);
   }
 

@@ -101,7 +101,7 @@ public final class ImportResponse extends JsonView {
      * Returns how many records the import deleted from the cluster because the legacy C++ master
      * had deleted them.
      */
-    public long appliedDeletions() {
+    public long appliedDeletionCount() {
       return field("removed").asLong();
     }
 
@@ -110,7 +110,7 @@ public final class ImportResponse extends JsonView {
      * to the cluster. The import delays deletions, because they may be a symptom of that master's
      * failure.
      */
-    public long pendingDeletions() {
+    public long pendingDeletionCount() {
       return field("held").asLong();
     }
 

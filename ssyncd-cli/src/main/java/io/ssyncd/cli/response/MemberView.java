@@ -101,7 +101,7 @@ public final class MemberView extends JsonView {
      * Returns whether the member itself reported its failover readiness. Returns false if the
      * member runs an older release that cannot report it.
      */
-    public boolean isReportedByMember() {
+    public boolean hasMemberReportedItsReadiness() {
       return field("reported").asBoolean(true);
     }
 

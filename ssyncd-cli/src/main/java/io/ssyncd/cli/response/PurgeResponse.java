@@ -25,7 +25,7 @@ public final class PurgeResponse extends JsonView {
   /**
    * Returns the local kernel tables and maps from which the purged records could not be removed.
    */
-  public List<String> unpurgedLocalTables() {
+  public List<String> localTablesStillHoldingPurgedRecords() {
     return stringListField("stays");
   }
 

@@ -21,12 +21,12 @@ public final class RecordChangeView extends RecordView {
   }
 
   /** Returns the log index of the change. */
-  public long index() {
+  public long logIndex() {
     return field(INDEX).asLong();
   }
 
   /** Returns the log index as text, which is empty if the index is missing. */
-  public String indexText() {
+  public String logIndexAsText() {
     return stringField(INDEX);
   }
 

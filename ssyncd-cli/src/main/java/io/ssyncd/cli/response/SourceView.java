@@ -41,7 +41,7 @@ public final class SourceView extends ScopeView {
    * leader, and were not added to the replicated state. A setting such as {@code http.adopt}
    * decides whether a new leader adds such records.
    */
-  public long unreplicatedPreLeadershipRecordCount() {
+  public long localRecordsLeftUnreplicatedAtElection() {
     return field("notAdopted").asLong();
   }
 

@@ -43,7 +43,7 @@ public final class WriteResponse extends JsonView {
    * Returns the milliseconds since this member's copy of the replicated state was last known to be
    * up to date.
    */
-  public long millisSinceReplicaWasCurrent() {
+  public long millisSinceLocalReplicaWasUpToDate() {
     return field("stateAgeMs").asLong();
   }
 
@@ -88,7 +88,7 @@ public final class WriteResponse extends JsonView {
     }
 
     /** Returns how many records did not have the expected value when the write was verified. */
-    public OptionalLong failedVerificationCount() {
+    public OptionalLong mismatchedRecordCountAfterWrite() {
       return optionalLongField("mismatched");
     }
 

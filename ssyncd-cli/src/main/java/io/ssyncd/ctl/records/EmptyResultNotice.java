@@ -32,7 +32,7 @@ final class EmptyResultNotice implements ItemPrinter {
    * empty. Returns {@code out} unwrapped unless the output is a terminal or the command names an
    * nftables map.
    */
-  static ItemPrinter addEmptyListingNoticeIfNeeded(
+  static ItemPrinter wrapToPrintNoticeIfListingIsEmpty(
       CliContext context, String kind, Optional<String> scope, ItemPrinter out) {
     RecordKindLabels labels = RecordKindLabels.of(kind);
     boolean map = kind.equals(RecordKindArgument.NFT) && scope.isPresent();

@@ -96,7 +96,7 @@ public final class HistoryCommand extends BaseCommand {
         out.append(
             WordWrapper.wrap(
                 "  "
-                    + ColumnText.alignRight(change.indexText(), 10)
+                    + ColumnText.alignRight(change.logIndexAsText(), 10)
                     + "  "
                     + TimeText.formatTimestamp(change.changedAt())
                     + "  "

@@ -155,8 +155,8 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
       lines.add(
           "  deletions: %d applied, %d pending, %d not applied"
               .formatted(
-                  counts.appliedDeletions(),
-                  counts.pendingDeletions(),
+                  counts.appliedDeletionCount(),
+                  counts.pendingDeletionCount(),
                   counts.skippedDeletionCount()));
       for (Map.Entry<String, Long> reason : counts.refusedByReason().entrySet()) {
         lines.add("  refused, " + reason.getKey() + ": " + reason.getValue());

@@ -141,7 +141,7 @@ public final class PurgeCommand extends BaseCommand {
         "NOT ERASED on these unreachable members (purge again when they return): ");
     appendNameList(
         out,
-        result.unpurgedLocalTables(),
+        result.localTablesStillHoldingPurgedRecords(),
         "NOT REMOVED from these local tables, so the records will be replicated again: ");
     return out.toString();
   }

@@ -86,7 +86,7 @@ public final class ShowCommand extends BaseCommand {
             ? new ItemPrinter.Json(context)
             : LegacyItemPrinter.forShowCommand(context);
     ItemPrinter printer =
-        EmptyResultNotice.addEmptyListingNoticeIfNeeded(context, kindOrMode, name, plain);
+        EmptyResultNotice.wrapToPrintNoticeIfListingIsEmpty(context, kindOrMode, name, plain);
     DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
     return response.exitCode();

@@ -125,6 +125,6 @@ public final class WatchCommand extends BaseCommand {
         };
     String value = op.equals("put") ? ": " + RecordText.describeValue(item) : "";
     return TerminalEscaper.escape(
-        item.index() + " " + ColumnText.alignLeft(op, 8) + " " + location + value);
+        item.logIndex() + " " + ColumnText.alignLeft(op, 8) + " " + location + value);
   }
 }

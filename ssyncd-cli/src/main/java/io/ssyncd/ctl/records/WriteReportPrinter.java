@@ -49,8 +49,7 @@ final class WriteReportPrinter {
             kind ->
                 legacyResultLine(
                     kind,
-                    exitCode == ExitCode.OK
-                        || wasRecordKindWrittenDespiteOtherErrors(report, kind)))
+                    exitCode == ExitCode.OK || didPartialWriteSucceedForRecordKind(report, kind)))
         .toList();
   }
 
@@ -77,7 +76,7 @@ final class WriteReportPrinter {
     };
   }
 
-  private static boolean wasRecordKindWrittenDespiteOtherErrors(WriteResponse report, String kind) {
+  private static boolean didPartialWriteSucceedForRecordKind(WriteResponse report, String kind) {
     if (!report.result().equals("partial")) {
       return false;
     }
@@ -87,7 +86,7 @@ final class WriteReportPrinter {
     for (ScopeReportView scope : report.reportsPerFarmOrTable()) {
       if (scope.kind().equals(kind)
           && (scope.refusedRecordCount().orElse(0) > 0
-              || scope.failedVerificationCount().orElse(0) > 0)) {
+              || scope.mismatchedRecordCountAfterWrite().orElse(0) > 0)) {
         return false;
       }
     }
@@ -136,7 +135,7 @@ final class WriteReportPrinter {
             report.usedLocalReplica()
                 ? "; the records come from the local replica, which was last known to be up to date"
                     + " "
-                    + formatAge(report.millisSinceReplicaWasCurrent())
+                    + formatAge(report.millisSinceLocalReplicaWasUpToDate())
                 : ""));
     for (ScopeReportView scope : report.reportsPerFarmOrTable()) {
       lines.add(
@@ -165,7 +164,7 @@ final class WriteReportPrinter {
         + formatCountIfPositive(scope.unchangedRecordCount(), "already present")
         + formatCountIfPositive(scope.removedRecordCount(), dryRun ? "to remove" : "removed")
         + formatCountIfPositive(scope.refusedRecordCount(), "refused")
-        + formatCountIfPositive(scope.failedVerificationCount(), "failed verification")
+        + formatCountIfPositive(scope.mismatchedRecordCountAfterWrite(), "failed verification")
         + formatCountIfPositive(scope.localOnlyRecordCount(), "found only on this host");
   }
 

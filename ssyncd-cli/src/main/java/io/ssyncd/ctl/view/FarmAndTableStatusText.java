@@ -133,7 +133,7 @@ public final class FarmAndTableStatusText {
    * Returns whether a status entry stands for all xt_recent tables or all nftables maps, rather
    * than for a single farm, table or map.
    */
-  static boolean coversAllTablesOrMaps(ScopeView source) {
+  static boolean isAggregateOfAllTablesOrMaps(ScopeView source) {
     return source.scope().equals(Feed.ALL_TABLES) && !source.kind().equals(RecordKindArgument.HTTP);
   }
 
@@ -143,7 +143,7 @@ public final class FarmAndTableStatusText {
    */
   static String formatFarmOrTableName(ScopeView source) {
     String kind = source.kind();
-    return coversAllTablesOrMaps(source)
+    return isAggregateOfAllTablesOrMaps(source)
         ? kind + " (" + RecordKindLabels.of(kind).allScopesLabel() + ")"
         : ReplicationRates.kindAndScopeLabel(source);
   }
@@ -172,7 +172,7 @@ public final class FarmAndTableStatusText {
       Long records = unlistedCounts.remove(name);
       // A status entry may cover all xt_recent tables or all nftables maps together. In that case,
       // the row shows the total record count of those tables or maps.
-      boolean all = coversAllTablesOrMaps(source);
+      boolean all = isAggregateOfAllTablesOrMaps(source);
       rows.add(
           new FarmOrTableRow(
               formatFarmOrTableName(source),
@@ -200,14 +200,14 @@ public final class FarmAndTableStatusText {
 
   private void appendUnreplicatedSessionNotes() {
     for (SourceView source : status.localChangeSourceStatuses()) {
-      if (source.unreplicatedPreLeadershipRecordCount() > 0) {
+      if (source.localRecordsLeftUnreplicatedAtElection() > 0) {
         out.append(
             WordWrapper.wrap(
                 "",
                 "  ",
                 ReplicationRates.kindAndScopeLabel(source)
                     + ": "
-                    + source.unreplicatedPreLeadershipRecordCount()
+                    + source.localRecordsLeftUnreplicatedAtElection()
                     + " sessions that were on this host before it became leader are not replicated"
                     + " until their clients send another request."));
       }
@@ -238,7 +238,7 @@ public final class FarmAndTableStatusText {
               MembersText.numberOrDash(report.unchangedRecordCount()),
               MembersText.numberOrDash(report.removedRecordCount()),
               MembersText.numberOrDash(report.refusedRecordCount()),
-              MembersText.numberOrDash(report.failedVerificationCount()));
+              MembersText.numberOrDash(report.mismatchedRecordCountAfterWrite()));
         }
       }
     }

@@ -23,7 +23,7 @@ public final class FilesDiffText {
             "",
             "  ",
             "These files were not compared, because this host cannot replicate them: "
-                + diff.unreplicatedFilesText());
+                + diff.unreplicableFilesDescription());
     return diff.files().isEmpty() ? withheld : formatFiles(diff) + "\n" + withheld;
   }
 

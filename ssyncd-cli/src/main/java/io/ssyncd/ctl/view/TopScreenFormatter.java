@@ -148,7 +148,7 @@ public final class TopScreenFormatter {
       all.add(
           new FarmOrTableRow(
               feed,
-              FarmAndTableStatusText.coversAllTablesOrMaps(feed)
+              FarmAndTableStatusText.isAggregateOfAllTablesOrMaps(feed)
                   ? totalRecordsOfKind(feed.kind())
                   : 0,
               feed));
@@ -228,7 +228,7 @@ public final class TopScreenFormatter {
             backend.hasPort() ? Long.toString(backend.port()) : "-",
             !backend.hasService()
                 ? ""
-                : SessionLocationText.hasLocalService(backend)
+                : SessionLocationText.isServiceConfiguredLocally(backend)
                     ? SessionLocationText.serviceLabel(backend)
                     : "not on this host",
             SessionLocationText.backendLabel(backend),

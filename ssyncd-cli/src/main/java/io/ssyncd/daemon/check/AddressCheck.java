@@ -55,7 +55,8 @@ final class AddressCheck {
         .orElse(!result.timedOut());
   }
 
-  private Optional<Warning> checkMemberAddress(String name, MemberAddress at, boolean spansHosts) {
+  private Optional<Warning> checkMemberAddress(
+      String name, MemberAddress memberAddress, boolean clusterSpansMultipleHosts) {
     HostLookup.Result result = cachedDnsResultForMember(name);
     boolean self = name.equals(log.member());
     if (result.timedOut()) {
@@ -63,7 +64,7 @@ final class AddressCheck {
           WarningCatalogue.NOT_CHECKED,
           name,
           "The address of %s could not be checked, because resolving %s took more than %d s."
-              .formatted(name, at.host(), HostLookup.TIMEOUT.toSeconds()));
+              .formatted(name, memberAddress.host(), HostLookup.TIMEOUT.toSeconds()));
     }
     if (result.address().isEmpty()) {
       return newMemberWarning(
@@ -71,18 +72,18 @@ final class AddressCheck {
           name,
           "The host name %s of member %s does not resolve, so %s. Use an IP address in cluster.members, or add the name to /etc/hosts."
               .formatted(
-                  at.host(),
+                  memberAddress.host(),
                   name,
                   self ? "the daemon cannot start" : "this member cannot connect to it"));
     }
-    if (result.isLoopback() && spansHosts) {
+    if (result.isLoopback() && clusterSpansMultipleHosts) {
       return newMemberWarning(
           WarningCatalogue.ADDRESS_LOOPBACK,
           name,
           "Member %s has the loopback address %s, so %s. Use its network address in cluster.members, or correct /etc/hosts."
               .formatted(
                   name,
-                  formatAddressWithHostName(at, result),
+                  formatAddressWithHostName(memberAddress, result),
                   self
                       ? "members on other hosts cannot reach it"
                       : "connections to that member would never leave this host"));
@@ -137,7 +138,7 @@ final class AddressCheck {
   }
 
   private static Optional<Warning> newMemberWarning(
-      WarningCatalogue entry, String member, String text) {
-    return Optional.of(entry.createWarning(text, WarningField.MEMBER.withValue(member)));
+      WarningCatalogue warningType, String member, String text) {
+    return Optional.of(warningType.createWarning(text, WarningField.MEMBER.withValue(member)));
   }
 }

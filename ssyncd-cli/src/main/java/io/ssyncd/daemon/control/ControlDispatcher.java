@@ -66,7 +66,7 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
    *
    * @param more suppliers of the additional status fields, by field name
    * @param extraHandoverTime the extra time that a leadership transfer may take; see {@link
-   *     OptionalService#extraHandoverTime}
+   *     OptionalService#extraTimeForLeadershipTransfer}
    */
   public ControlDispatcher(
       SyncNode node,

@@ -54,7 +54,7 @@ final class DatasetDaemonIntegration implements OptionalService {
   }
 
   @Override
-  public Duration extraHandoverTime() {
+  public Duration extraTimeForLeadershipTransfer() {
     return hasDatasets ? HANDOVER_DELAY : Duration.ZERO;
   }
 

@@ -71,7 +71,7 @@ public final class DatasetServiceFactory {
 
     @Override
     public void onDatasetLive(String set) {
-      hooks.onDatasetLive(set);
+      hooks.onDatasetBecameWritable(set);
     }
   }
 }

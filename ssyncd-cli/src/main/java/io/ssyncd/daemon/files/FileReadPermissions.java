@@ -40,7 +40,8 @@ final class FileReadPermissions {
         // the directory's x bits left into the positions of the read (r) bits, so that the result
         // can be ANDed with a file's mode.
         int searchBits = (entry.mode() << 2) & (GROUP | OTHERS);
-        readBitsByDirectory.put(entry.path(), readMaskOfParentDirectory(entry) & searchBits);
+        readBitsByDirectory.put(
+            entry.path(), groupAndOtherAccessToParentDirectory(entry) & searchBits);
       }
     }
   }
@@ -50,14 +51,14 @@ final class FileReadPermissions {
    * #OTHERS}. The result takes the permissions of the file's parent directories into account.
    */
   int effectiveGroupAndOtherReadBits(TreeEntry file) {
-    return file.mode() & readMaskOfParentDirectory(file);
+    return file.mode() & groupAndOtherAccessToParentDirectory(file);
   }
 
   /**
    * Returns who can enter the entry's parent directory, as a mask of {@link #GROUP} and {@link
    * #OTHERS}. Returns 0 (only the owner) if no mask has been computed for that directory.
    */
-  private int readMaskOfParentDirectory(TreeEntry entry) {
+  private int groupAndOtherAccessToParentDirectory(TreeEntry entry) {
     int slash = entry.path().lastIndexOf('/');
     return readBitsByDirectory.getOrDefault(slash < 0 ? "" : entry.path().substring(0, slash), 0);
   }

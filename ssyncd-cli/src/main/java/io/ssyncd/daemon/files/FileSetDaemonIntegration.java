@@ -77,14 +77,15 @@ public final class FileSetDaemonIntegration implements OptionalService {
    * Applies reloaded settings to a file set. Changes to the file set's path and member list are not
    * applied.
    *
-   * @param set the previous settings of the file set
-   * @param next all file sets in the reloaded configuration
+   * @param previousSettings the previous settings of the file set
+   * @param reloadedFileSets all file sets in the reloaded configuration
    * @throws IOException if the file set was removed from the configuration
    */
-  public void reconfigure(FileSet set, List<FileSet> next) throws IOException {
+  public void reconfigure(FileSet previousSettings, List<FileSet> reloadedFileSets)
+      throws IOException {
     FileSet found =
-        next.stream()
-            .filter(each -> each.name().equals(set.name()))
+        reloadedFileSets.stream()
+            .filter(each -> each.name().equals(previousSettings.name()))
             .findFirst()
             .orElseThrow(
                 () ->
@@ -93,9 +94,9 @@ public final class FileSetDaemonIntegration implements OptionalService {
                             + " the daemon restarts"));
     sets.reconfigure(
         new FileSet(
-            set.name(),
-            set.path(),
-            set.members(),
+            previousSettings.name(),
+            previousSettings.path(),
+            previousSettings.members(),
             found.check(),
             found.reload(),
             found.auto(),

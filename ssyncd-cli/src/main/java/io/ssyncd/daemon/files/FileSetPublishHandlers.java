@@ -165,13 +165,20 @@ final class FileSetPublishHandlers {
    * back} (rolled back).
    */
   static String publicationResultName(
-      @Nullable FileSetVersion before, FileSetVersion outcome, boolean dryRun) {
-    return switch (outcome.state()) {
+      @Nullable FileSetVersion versionBeforePublishing,
+      FileSetVersion resultingVersion,
+      boolean dryRun) {
+    return switch (resultingVersion.state()) {
       case DROPPED ->
-          dryRun && (outcome.why() == null || outcome.why().isEmpty()) ? "dry-run" : "dropped";
+          dryRun && (resultingVersion.why() == null || resultingVersion.why().isEmpty())
+              ? "dry-run"
+              : "dropped";
       case BACK -> "back";
       case STAGED, LIVE, PROVEN ->
-          before != null && before.number() == outcome.number() ? "unchanged" : "live";
+          versionBeforePublishing != null
+                  && versionBeforePublishing.number() == resultingVersion.number()
+              ? "unchanged"
+              : "live";
     };
   }
 }

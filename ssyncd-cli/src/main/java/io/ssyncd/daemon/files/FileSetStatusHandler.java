@@ -46,7 +46,7 @@ public final class FileSetStatusHandler implements ControlHandler {
           wanted.set(
               i,
               FileSetOperationWaiter.await(
-                  sets.verify(each),
+                  sets.rescanOnReachableMembers(each),
                   () -> "all members are verifying the files of " + each,
                   reply));
         }

@@ -58,7 +58,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
   private final Condition queueChanged = lock.newCondition();
   private final Deque<QueuedHook> queue = new ArrayDeque<>();
   private final SortedMap<HookEvent, String> failures = new TreeMap<>();
-  private final SortedMap<CounterKey, Long> counts = new TreeMap<>();
+  private final SortedMap<HookEventAndResult, Long> counts = new TreeMap<>();
   private final Thread thread = Threads.newDaemon("ssyncd-hooks", this::runLoop);
   private long skipped;
   private @Nullable Long skippedNanos;
@@ -75,9 +75,10 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
    * @param result {@code ok}, {@code failed}, {@code timeout}, {@code not-started} or {@code
    *     skipped}
    */
-  public record CounterKey(String event, String result) implements Comparable<CounterKey> {
+  public record HookEventAndResult(String event, String result)
+      implements Comparable<HookEventAndResult> {
     @Override
-    public int compareTo(CounterKey other) {
+    public int compareTo(HookEventAndResult other) {
       int events = event.compareTo(other.event);
       return events != 0 ? events : result.compareTo(other.result);
     }
@@ -132,12 +133,12 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
    * dataset. Does nothing if this member has stepped down as leader, because the applications must
    * then stay stopped.
    */
-  public void onDatasetLive(String set) {
+  public void onDatasetBecameWritable(String datasetName) {
     lock.lock();
     try {
       if (lastChange != null && isLeader(lastChange)) {
         Map<String, String> variables = buildEnvironment(HookEvent.DATA_LIVE, lastChange);
-        variables.put("SET", set);
+        variables.put("SET", datasetName);
         enqueueHook(HookEvent.DATA_LIVE, variables);
         queueChanged.signalAll();
       }
@@ -267,11 +268,11 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
   }
 
   private void incrementCounter(HookEvent event, String result) {
-    counts.merge(new CounterKey(event.configKey(), result), 1L, Long::sum);
+    counts.merge(new HookEventAndResult(event.configKey(), result), 1L, Long::sum);
   }
 
   /** Returns the number of hook runs since the daemon started, by event and result. */
-  public SortedMap<CounterKey, Long> counts() {
+  public SortedMap<HookEventAndResult, Long> counts() {
     lock.lock();
     try {
       return new TreeMap<>(counts);

@@ -85,12 +85,12 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
    *
    * @throws IOException if the path is in use or holds any other file
    */
-  private static void deleteStaleSocket(Path path, Object user) throws IOException {
+  private static void deleteStaleSocket(Path path, Object ownerUid) throws IOException {
     if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
       return;
     }
     int mode = (int) readFileAttribute(path, "unix:mode");
-    if ((mode & FILE_TYPE) != SOCKET || !user.equals(readFileAttribute(path, "unix:uid"))) {
+    if ((mode & FILE_TYPE) != SOCKET || !ownerUid.equals(readFileAttribute(path, "unix:uid"))) {
       throw new IOException(
           path + " is not a socket owned by this daemon's user, so it was not replaced");
     }

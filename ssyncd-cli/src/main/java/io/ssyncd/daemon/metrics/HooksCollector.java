@@ -13,9 +13,9 @@ import java.util.function.Supplier;
  * result.
  */
 public final class HooksCollector implements MultiCollector {
-  private final Supplier<? extends Map<HookRunner.CounterKey, Long>> counts;
+  private final Supplier<? extends Map<HookRunner.HookEventAndResult, Long>> counts;
 
-  public HooksCollector(Supplier<? extends Map<HookRunner.CounterKey, Long>> counts) {
+  public HooksCollector(Supplier<? extends Map<HookRunner.HookEventAndResult, Long>> counts) {
     this.counts = counts;
   }
 

@@ -41,7 +41,7 @@ final class SinkMetrics {
     builder.gauge(
         "ssyncd_sink_last_write_timestamp_seconds",
         "Unix time of the last write to Pound or the kernel.",
-        status.feeds().stream().flatMap(SinkMetrics::lastWriteTimeSample));
+        status.feeds().stream().flatMap(SinkMetrics::createLastWriteTimestampSample));
     builder.gauge(
         "ssyncd_sink_last_write_records",
         "Records in the last write to Pound or the kernel, by outcome and by farm, table or map.",
@@ -61,7 +61,7 @@ final class SinkMetrics {
         status.feeds().stream().map(feed -> new Point(feed.sink().failures(), feed.feed())));
   }
 
-  private static Stream<Point> lastWriteTimeSample(FeedStatus feed) {
+  private static Stream<Point> createLastWriteTimestampSample(FeedStatus feed) {
     return Stream.ofNullable(feed.sink().lastWrite())
         .map(at -> new Point(at.toEpochMilli() / 1e3, feed.feed()));
   }

@@ -84,7 +84,7 @@ public final class BackgroundLauncher {
       }
       createOrCheckLogFile(logFile);
       createOrCheckLogFile(startupOutput);
-      daemon = launch(startupOutput, args);
+      daemon = launchDaemonProcess(startupOutput, args);
     } catch (IOException e) {
       err.println("ssyncd: cannot start the daemon in the background: " + ErrorText.describe(e));
       return ExitCode.CANNOT_CREATE;
@@ -159,7 +159,7 @@ public final class BackgroundLauncher {
         .isPresent();
   }
 
-  private Process launch(Path startupOutput, String... args) throws IOException {
+  private Process launchDaemonProcess(Path startupOutput, String... args) throws IOException {
     List<String> command = new ArrayList<>(List.of("setsid", findLauncherScript().toString()));
     command.addAll(List.of(args));
     return new ProcessLauncher(command)

@@ -16,11 +16,16 @@ final class PairMasterStartup {
 
   private PairMasterStartup() {}
 
-  static Settings prepareNewClusterSettings(PairMemberConfig node) throws PairStartupException {
+  static Settings prepareNewClusterSettings(PairMemberConfig memberConfig)
+      throws PairStartupException {
     String cluster = randomClusterName();
-    String name = node.identity().map(Identity::member).orElseGet(HostNetwork::defaultMemberName);
-    Settings settings = node.masterSettings(cluster, name);
-    node.savedOptions().withMembers(new TreeMap<>()).write(node.options().dataDir());
+    String name =
+        memberConfig.identity().map(Identity::member).orElseGet(HostNetwork::defaultMemberName);
+    Settings settings = memberConfig.masterSettings(cluster, name);
+    memberConfig
+        .savedOptions()
+        .withMembers(new TreeMap<>())
+        .write(memberConfig.options().dataDir());
     return settings;
   }
 

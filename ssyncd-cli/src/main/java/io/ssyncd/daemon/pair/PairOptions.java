@@ -162,9 +162,9 @@ public final class PairOptions {
   }
 
   /** Returns an exception that picocli reports as a usage error. */
-  public ParameterException usageError(String what) {
+  public ParameterException usageError(String message) {
     return new ParameterException(
-        Objects.requireNonNull(spec, "set by picocli").commandLine(), what);
+        Objects.requireNonNull(spec, "set by picocli").commandLine(), message);
   }
 
   /** Returns whether {@code -M} was given. */

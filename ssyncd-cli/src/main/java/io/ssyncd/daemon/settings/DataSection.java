@@ -64,20 +64,20 @@ final class DataSection {
     return new DataConfig(port, every, keep, maxAbsence, minFree, limit, streams, sets);
   }
 
-  private static SnapshotRetention readRetention(ConfigSection keep) {
+  private static SnapshotRetention readRetention(ConfigSection retentionSection) {
     int maxCount = SnapshotRetention.MAX_GENERATIONS;
     SnapshotRetention read =
         new SnapshotRetention(
-            keep.integer("seconds", DEFAULT_RETENTION.seconds(), 0, maxCount),
-            keep.integer("minutes", DEFAULT_RETENTION.minutes(), 0, maxCount),
-            keep.integer("hours", DEFAULT_RETENTION.hours(), 0, maxCount),
-            keep.integer("days", DEFAULT_RETENTION.days(), 0, maxCount));
-    keep.reportUnknownKeys();
+            retentionSection.integer("seconds", DEFAULT_RETENTION.seconds(), 0, maxCount),
+            retentionSection.integer("minutes", DEFAULT_RETENTION.minutes(), 0, maxCount),
+            retentionSection.integer("hours", DEFAULT_RETENTION.hours(), 0, maxCount),
+            retentionSection.integer("days", DEFAULT_RETENTION.days(), 0, maxCount));
+    retentionSection.reportUnknownKeys();
     return read;
   }
 
-  private static void checkRetentionTotal(ConfigSection data, SnapshotRetention keep) {
-    int all = keep.seconds() + keep.minutes() + keep.hours() + keep.days();
+  private static void checkRetentionTotal(ConfigSection data, SnapshotRetention retention) {
+    int all = retention.seconds() + retention.minutes() + retention.hours() + retention.days();
     if (all > SnapshotRetention.MAX_GENERATIONS) {
       data.wrong(
           "keep",

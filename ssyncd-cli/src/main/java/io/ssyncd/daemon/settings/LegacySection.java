@@ -65,10 +65,11 @@ final class LegacySection {
   }
 
   private static void checkPortDiffersFromRaft(
-      ConfigSection legacy, HostPort at, @Nullable LogConfig log) {
-    if (log != null && log.self().port() == at.port()) {
+      ConfigSection legacy, HostPort legacyAddress, @Nullable LogConfig log) {
+    if (log != null && log.self().port() == legacyAddress.port()) {
       legacy.wrong(
-          "listen", "needs its own port, because " + at.port() + " is this member's Raft port");
+          "listen",
+          "needs its own port, because " + legacyAddress.port() + " is this member's Raft port");
     }
   }
 

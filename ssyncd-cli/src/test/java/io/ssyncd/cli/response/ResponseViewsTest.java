@@ -38,7 +38,7 @@ class ResponseViewsTest {
   }
 
   @Test
-  void memberNamedNullIsNotLeaderWhenClusterHasNoLeader() throws IOException {
+  void doesNotMistakeJsonNullLeaderForMemberNamedNull() throws IOException {
     ClusterView cluster = new ClusterView(json("{'leader':null,'members':[{'name':'null'}]}"));
     assertThat(cluster.isLeader(cluster.members().get(0))).isFalse();
   }

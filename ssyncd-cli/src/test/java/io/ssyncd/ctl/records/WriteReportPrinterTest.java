@@ -38,7 +38,7 @@ class WriteReportPrinterTest {
   }
 
   @Test
-  void reportListsNoPlannedChangesWhenWriteIsNotADryRun() throws Exception {
+  void omitsDryRunLinesFromReportOfRealWrite() throws Exception {
     assertThat(report("{'kind':'http','scope':'shop','applied':5,'extra':1,'planned':[]}"))
         .noneMatch(line -> line.contains("would"));
   }
@@ -53,13 +53,13 @@ class WriteReportPrinterTest {
   }
 
   @Test
-  void usesErrorCountsToDecideWhichRecordTypeFailed() throws Exception {
+  void printsFailureOnlyForRecordTypesThatHaveErrors() throws Exception {
     assertThat(legacyLines("'errors':['http is not the cause'],'errorsByKind':{'nft':1}"))
         .containsExactly("http session data written correclty", "error writing nft data");
   }
 
   @Test
-  void reportsAllRecordTypesAsFailedWhenAnErrorNamesNoType() throws Exception {
+  void reportsAllRecordTypesAsFailedWhenErrorSourceIsUnknown() throws Exception {
     assertThat(legacyLines("'errors':['a','b'],'errorsByKind':{'nft':1}"))
         .containsExactly("error writing http session data", "error writing nft data");
     assertThat(legacyLines("'errors':['from a 1.0.0 daemon']"))

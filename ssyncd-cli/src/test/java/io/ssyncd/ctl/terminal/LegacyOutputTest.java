@@ -174,7 +174,7 @@ class LegacyOutputTest {
    * every record in its replica.
    */
   @Test
-  void writeFromLaggingMemberPrintsError() throws Exception {
+  void writeCommandPrintsErrorWhenMemberIsLagging() throws Exception {
     ObjectNode behind = empty().put("result", "partial");
     behind.putArray("errors").add("not all that this node knew: it holds entry 5");
     ControlRequestDispatcher partial =
@@ -193,7 +193,7 @@ class LegacyOutputTest {
   }
 
   @Test
-  void httpWriteErrorDoesNotMarkXtRecentWriteAsFailed() throws Exception {
+  void writeAllCommandReportsHttpAndXtRecentResultsSeparately() throws Exception {
     ObjectNode half = empty().put("result", "partial");
     half.putArray("errors").add("http f1: nobody listens");
     half.putObject("errorsByKind").put("http", 1);
@@ -268,7 +268,7 @@ class LegacyOutputTest {
    * read.
    */
   @Test
-  void doesNotExpandAtSignArgumentsAsFiles() throws Exception {
+  void argumentStartingWithAtSignIsNotReadAsFile() throws Exception {
     Path secret = Files.writeString(dir.resolve("secret"), "root:hash\n");
     ByteArrayOutputStream err = new ByteArrayOutputStream();
     int exit =

@@ -172,7 +172,7 @@ class LayoutsTest {
   }
 
   @Test
-  void headlinePromisesLosslessFailoverOnlyWhenAllMembersAreReady() {
+  void statusReportsSafeFailoverOnlyWhenAllMembersAreReady() {
     assertThat(headline(readyStatus(), ExitCode.OK)).contains("lose nothing");
     assertThat(headline(healthyStatus(2, 0), ExitCode.OK)).contains("too small");
     assertThat(headline(healthyStatus(3, 0), ExitCode.OK)).contains("does not report readiness");

@@ -84,7 +84,7 @@ class RecordKindCommandsTest {
    * and stay unchanged.
    */
   @Test
-  void writeAllCommandPrintsNftablesResultAfterLegacyLines() throws IOException {
+  void writeAllCommandPrintsNftablesResultLast() throws IOException {
     String legacyOutput =
         "http session data written correclty\nwriting datarecent data written correclty\n";
     ObjectNode report = document().put("result", "ok");

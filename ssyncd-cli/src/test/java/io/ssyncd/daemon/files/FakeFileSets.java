@@ -81,7 +81,7 @@ final class FakeFileSets implements FileSets {
   }
 
   @Override
-  public CompletableFuture<FileSetStatus> verify(String name) {
+  public CompletableFuture<FileSetStatus> rescanOnReachableMembers(String name) {
     receivedCalls.add("verify " + name);
     return CompletableFuture.completedFuture(status().get(0));
   }

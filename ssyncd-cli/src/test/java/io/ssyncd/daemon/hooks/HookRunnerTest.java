@@ -63,7 +63,7 @@ class HookRunnerTest {
   }
 
   private long count(String event, String result) {
-    return hooks.counts().getOrDefault(new HookRunner.CounterKey(event, result), 0L);
+    return hooks.counts().getOrDefault(new HookRunner.HookEventAndResult(event, result), 0L);
   }
 
   private void awaitCount(String event, String result, long count) {
@@ -112,14 +112,14 @@ class HookRunnerTest {
   }
 
   @Test
-  void dataLiveHookReceivesDatasetNameAndIsSkippedAfterStepDown() throws Exception {
+  void datasetActivationHookRunsOnlyWhileNodeIsLeader() throws Exception {
     String program = script("tell", "echo $1 $SSYNCD_EVENT $SSYNCD_SET >> " + dir + "/out");
     commands.put(HookEvent.DATA_LIVE, List.of(program, "own"));
     commands.put(HookEvent.ANY, List.of(program, "any"));
     startRunner().changed(state(NodeState.WRITING, NodeState.CAUGHT_UP));
-    hooks.onDatasetLive("www");
+    hooks.onDatasetBecameWritable("www");
     hooks.changed(state(NodeState.DRAINING, NodeState.WRITING));
-    hooks.onDatasetLive("late");
+    hooks.onDatasetBecameWritable("late");
 
     await().atMost(WAIT_TIMEOUT).until(hooks::isFollowerWithNoPendingHooks);
     assertThat(hookOutput()).containsExactly("any writing", "own data-live www", "any draining");

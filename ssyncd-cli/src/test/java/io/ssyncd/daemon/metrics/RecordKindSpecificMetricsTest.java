@@ -20,7 +20,7 @@ class RecordKindSpecificMetricsTest {
   }
 
   @Test
-  void exportsEndpointMetricsUnderTheirNames() {
+  void exportsGaugesAndCountersSuppliedByEachRecordType() {
     MetricsBuilder metrics = new MetricsBuilder();
     RecordKindSpecificMetrics.addAllToScrape(
         List.of(

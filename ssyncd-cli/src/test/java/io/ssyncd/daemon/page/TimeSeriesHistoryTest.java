@@ -41,7 +41,7 @@ class TimeSeriesHistoryTest {
   }
 
   @Test
-  void absentSeriesIsZeroAndMissedIntervalIsNull() {
+  void recordsZeroForMissingMetricAndNullForMissedSample() {
     add(0, Map.of(SHOP, 7L));
     add(60, Map.of(API, 5L));
 

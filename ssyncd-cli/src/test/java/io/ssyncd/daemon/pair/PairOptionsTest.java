@@ -110,7 +110,7 @@ class PairOptionsTest {
   }
 
   @Test
-  void backupListensOnAddressRoutedToMasterAndSamePort() throws Exception {
+  void backupDerivesItsListenAddressFromRouteToMaster() throws Exception {
     PairMemberConfig node = PairMemberConfig.of(pair("-B", "-a", "127.9.9.9", "-p", "9998"));
     assertThat(node.ownAddress()).isEqualTo(new MemberAddress("127.0.0.1", 9998, false));
     assertThat(node.master()).contains(new MemberAddress("127.9.9.9", 9998, false));
@@ -182,7 +182,7 @@ class PairOptionsTest {
    * cluster.
    */
   @Test
-  void refusesDataDirectoryOfClusterWithConfigurationFile() throws Exception {
+  void pairModeRefusesDataDirectoryOfAnotherCluster() throws Exception {
     Path data = Files.createDirectories(dir.resolve("data"));
     Files.writeString(data.resolve("identity"), "cluster = prod\nmember = lb1\n");
     assertThatExceptionOfType(PairStartupException.class)

@@ -189,7 +189,7 @@ final class DatasetLeader {
   }
 
   private DatasetCatalogue takeOver(DatasetCatalogue catalogue, long epoch) throws IOException {
-    if (takeover == null || !takeover.wasCreatedFromCatalogue(catalogue)) {
+    if (takeover == null || !takeover.isBasedOnSameCatalogue(catalogue)) {
       takeover = new DatasetTakeover(cluster, local, replicaUpdater, catalogue);
     }
     try {

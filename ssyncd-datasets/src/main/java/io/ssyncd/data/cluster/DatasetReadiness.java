@@ -32,10 +32,10 @@ final class DatasetReadiness {
    * Returns whether this member is ready to take over the dataset, as of the last replication
    * cycle.
    *
-   * @param incomplete whether the leader's copy has nested mounts or subvolumes that are not
-   *     replicated
+   * @param leaderHasUnreplicatedParts whether the leader's copy has nested mounts or subvolumes
+   *     that are not replicated
    */
-  Readiness evaluate(DatasetCatalogue catalogue, boolean incomplete) {
+  Readiness evaluate(DatasetCatalogue catalogue, boolean leaderHasUnreplicatedParts) {
     Exception lastFailure = state.failure;
     Readiness replicaReadiness;
     synchronized (ageCheck) {
@@ -67,7 +67,7 @@ final class DatasetReadiness {
             "the dataset would fail to go live (become writable) if this member became leader"
                 + " (data-failed)");
       }
-      if (incomplete) {
+      if (leaderHasUnreplicatedParts) {
         replicaReadiness =
             replicaReadiness.worseOf(
                 Readiness.notReady(

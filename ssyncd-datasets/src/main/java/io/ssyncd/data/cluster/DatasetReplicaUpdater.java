@@ -75,7 +75,7 @@ final class DatasetReplicaUpdater {
     boolean cleared = false;
     try {
       local.takeLiveDatasetOffline(catalogue);
-      local.rewindToCommonAncestor(catalogue);
+      local.rollBackToLastSnapshotSharedWithLeader(catalogue);
       cleared = true;
     } finally {
       livePathBlocked = !cleared;

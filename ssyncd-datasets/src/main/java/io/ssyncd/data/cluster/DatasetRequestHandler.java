@@ -50,7 +50,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
       case RemoteDatasetClient.OFFER ->
           sendOffer(
               requester,
-              awaitWithKeepAlives(
+              awaitResultWhileSendingKeepAlives(
                   set.submitOfferRequest(
                       member,
                       DatasetCodec.readOptionalGeneration(in),
@@ -60,11 +60,11 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
       case RemoteDatasetClient.RELEASE ->
           sendOffer(
               requester,
-              awaitWithKeepAlives(
+              awaitResultWhileSendingKeepAlives(
                   set.submitHandoverRequest(in.readLong(), DatasetCodec.readCatalogue(in)), to),
               to);
       case RemoteDatasetClient.SNAPSHOT ->
-          to.write(awaitWithKeepAlives(set.submitSnapshot(), to).encode());
+          to.write(awaitResultWhileSendingKeepAlives(set.submitSnapshot(), to).encode());
       case RemoteDatasetClient.SEND ->
           Optional.ofNullable(offers.get(requester))
               .orElseThrow(
@@ -99,7 +99,8 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
    * Waits for a task, and sends a keep-alive to the requester every second. After a timeout or
    * disconnect, cancels the task if it has not started.
    */
-  private static <T> T awaitWithKeepAlives(Future<T> work, OutputStream to) throws IOException {
+  private static <T> T awaitResultWhileSendingKeepAlives(Future<T> work, OutputStream to)
+      throws IOException {
     try {
       for (int i = 0; i < TIMEOUT_SECONDS; i++) {
         if (BlockingWaits.pollUntil(work::isDone, Duration.ofSeconds(1))) {

@@ -277,7 +277,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
         : cluster.lastReportedStatus(member).map(memberStatus -> memberStatus.sets().get(set));
   }
 
-  private static Duration elapsedSince(long ms) {
-    return Duration.ofMillis(Math.max(0, System.currentTimeMillis() - ms));
+  private static Duration elapsedSince(long timestampMs) {
+    return Duration.ofMillis(Math.max(0, System.currentTimeMillis() - timestampMs));
   }
 }

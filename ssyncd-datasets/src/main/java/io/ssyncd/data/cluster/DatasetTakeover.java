@@ -55,8 +55,8 @@ final class DatasetTakeover {
     this.throttle = new TransferThrottle(cluster.config.streams(), cluster.config.bytesPerSecond());
   }
 
-  boolean wasCreatedFromCatalogue(DatasetCatalogue present) {
-    return catalogue.equals(present);
+  boolean isBasedOnSameCatalogue(DatasetCatalogue currentCatalogue) {
+    return catalogue.equals(currentCatalogue);
   }
 
   /**
@@ -71,7 +71,7 @@ final class DatasetTakeover {
     if (wasLiveLocally && local.hasLiveDataset(catalogue)) {
       next = catalogue.withEpoch(epoch);
     } else {
-      Generation from = fetchNewestGeneration(wasLiveLocally);
+      Generation from = catchUpToNewestSnapshot(wasLiveLocally);
       next =
           catalogue.afterFailover(
               epoch,
@@ -85,9 +85,9 @@ final class DatasetTakeover {
     return next;
   }
 
-  private Generation fetchNewestGeneration(boolean wasLiveLocally) throws IOException {
+  private Generation catchUpToNewestSnapshot(boolean wasLiveLocally) throws IOException {
     local.takeLiveDatasetOffline(catalogue);
-    local.rewindToCommonAncestor(catalogue);
+    local.rollBackToLastSnapshotSharedWithLeader(catalogue);
     newestLocal =
         wasLiveLocally ? local.findLastTakenGeneration(catalogue) : findNewestLocalGeneration();
     if (newestLocal == null) {
@@ -98,7 +98,8 @@ final class DatasetTakeover {
     if (!wasLiveLocally) {
       // Ask the previous leader to hand over the dataset even if it no longer responds through
       // Raft. A daemon that is shutting down stops Raft first and then waits for this request.
-      pull(catalogue.liveMember(), remote -> remote.requestHandover(epoch, catalogue));
+      pullSnapshotFromMember(
+          catalogue.liveMember(), remote -> remote.requestHandover(epoch, catalogue));
     }
     pullNewest();
     if (newestLocal == null) {
@@ -121,12 +122,13 @@ final class DatasetTakeover {
   private void pullNewest() throws IOException {
     for (ClusterLink.Member member : cluster.nonWitnessMembers()) {
       if (!member.self() && member.reachable() && catalogue.newest().isAfter(newestLocal)) {
-        pull(member.name(), remote -> remote.requestOffer(newestLocal, null));
+        pullSnapshotFromMember(member.name(), remote -> remote.requestOffer(newestLocal, null));
       }
     }
   }
 
-  private void pull(String member, SnapshotOfferRequest request) throws IOException {
+  private void pullSnapshotFromMember(String member, SnapshotOfferRequest request)
+      throws IOException {
     Long retryDeadlineNanos = null;
     boolean hasNewer = member.equals(catalogue.liveMember());
     while (true) {

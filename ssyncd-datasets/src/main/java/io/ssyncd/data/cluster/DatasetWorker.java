@@ -114,11 +114,11 @@ final class DatasetWorker {
    * Returns whether this member could take over the dataset with up-to-date data, as of the last
    * replication cycle.
    *
-   * @param incomplete whether the leader's copy has nested mounts or subvolumes that are not
-   *     replicated
+   * @param leaderHasUnreplicatedParts whether the leader's copy has nested mounts or subvolumes
+   *     that are not replicated
    */
-  Readiness failoverReadiness(DatasetCatalogue catalogue, boolean incomplete) {
-    return readiness.evaluate(catalogue, incomplete);
+  Readiness failoverReadiness(DatasetCatalogue catalogue, boolean leaderHasUnreplicatedParts) {
+    return readiness.evaluate(catalogue, leaderHasUnreplicatedParts);
   }
 
   /**

@@ -155,7 +155,7 @@ final class LocalDataset {
    * Rolls the replica back to the last snapshot that it has in common with the leader's dataset.
    * Later local data is set aside for the operator instead of being deleted.
    */
-  void rewindToCommonAncestor(DatasetCatalogue catalogue) throws IOException {
+  void rollBackToLastSnapshotSharedWithLeader(DatasetCatalogue catalogue) throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();
     Optional<DatasetSnapshot> common =
         newestSnapshot(

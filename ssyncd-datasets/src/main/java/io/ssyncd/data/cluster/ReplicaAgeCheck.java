@@ -65,10 +65,14 @@ final class ReplicaAgeCheck {
    * second.
    *
    * @param pulledBytes the bytes received so far, which show whether a transfer makes progress
-   * @param failing whether this member's last replication cycle failed
+   * @param lastReplicationFailed whether this member's last replication cycle failed
    */
   Readiness evaluate(
-      DatasetCatalogue catalogue, String self, long pulledBytes, boolean failing, long nowNanos) {
+      DatasetCatalogue catalogue,
+      String self,
+      long pulledBytes,
+      boolean lastReplicationFailed,
+      long nowNanos) {
     Generation newest = catalogue.newest();
     if (!catalogue.liveMember().equals(leader)) {
       leader = catalogue.liveMember();
@@ -87,7 +91,7 @@ final class ReplicaAgeCheck {
     if (held == null) {
       outdated = null;
       return readinessOfLaggingReplica(
-          "the replica must be resynchronised with the live dataset", failing);
+          "the replica must be resynchronised with the live dataset", lastReplicationFailed);
     }
     if (!newest.isAfter(held)) {
       outdated = null;
@@ -115,12 +119,12 @@ final class ReplicaAgeCheck {
       progressNanos = nowNanos;
     }
     boolean stalled = nowNanos - progressNanos > GRACE.toNanos();
-    tooOld |= stalled || (failing && nowNanos - behindNanos > GRACE.toNanos());
+    tooOld |= stalled || (lastReplicationFailed && nowNanos - behindNanos > GRACE.toNanos());
     return tooOld
         ? readinessOfLaggingReplica(
             "the replica is older than expected: it lags by more than the snapshot interval"
                 + " (data.every) plus one transfer",
-            failing || stalled)
+            lastReplicationFailed || stalled)
         : Readiness.READY;
   }
 

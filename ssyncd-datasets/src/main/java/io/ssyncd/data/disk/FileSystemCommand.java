@@ -287,7 +287,7 @@ class FileSystemCommand {
 
     @Override
     public void close() throws IOException {
-      child.leaveRunning();
+      child.disableAutomaticKill();
       if (!process.isAlive() && process.exitValue() == 0) {
         // The process has already exited, so this call only closes its pipes.
         process.destroyForcibly();

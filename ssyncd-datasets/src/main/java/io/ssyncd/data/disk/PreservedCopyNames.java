@@ -31,10 +31,10 @@ record PreservedCopyNames(String set) {
     return isPreservedCopyName(name) && name.startsWith(set + ".gone-");
   }
 
-  private static String firstUnusedName(String first, Collection<String> taken) {
-    String name = first;
-    for (int i = 2; taken.contains(name); i++) {
-      name = first + "-" + i;
+  private static String firstUnusedName(String preferredName, Collection<String> usedNames) {
+    String name = preferredName;
+    for (int i = 2; usedNames.contains(name); i++) {
+      name = preferredName + "-" + i;
     }
     return name;
   }

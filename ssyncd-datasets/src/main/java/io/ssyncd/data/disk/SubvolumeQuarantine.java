@@ -136,7 +136,7 @@ final class SubvolumeQuarantine {
     if (!subvolumes.listNested(subvolume).isEmpty()) {
       return List.of("it contains subvolumes");
     }
-    return SubvolumeUsageDetector.findAnyUser(
+    return SubvolumeUsageDetector.describeAnyUseOfSubvolume(
             subvolume, subvolumes.readSubvolumeInfo(subvolume).number())
         .stream()
         .map(user -> "it is in use by " + user)

@@ -59,7 +59,7 @@ final class SubvolumeUsageDetector {
    * subvolume.
    */
   static void requireSubvolumeNotInUse(Path subvolume, long subvolumeId) throws IOException {
-    Optional<String> user = findAnyUser(subvolume, subvolumeId);
+    Optional<String> user = describeAnyUseOfSubvolume(subvolume, subvolumeId);
     if (user.isPresent()) {
       throw new DatasetException(
           DatasetException.FailureReason.BUSY, subvolume + " is in use by " + user.get());
@@ -67,18 +67,19 @@ final class SubvolumeUsageDetector {
   }
 
   /** Returns a description of one process, mount or device that uses the subvolume, if any. */
-  static Optional<String> findAnyUser(Path subvolume, long subvolumeId) throws IOException {
+  static Optional<String> describeAnyUseOfSubvolume(Path subvolume, long subvolumeId)
+      throws IOException {
     List<String> mounts = DatasetMountInfo.mountPointsWithin(subvolume);
     if (!mounts.isEmpty()) {
       return Optional.of("the mount at " + mounts.get(0));
     }
     SubvolumeUsageDetector users = new SubvolumeUsageDetector(subvolume, subvolumeId);
     return ProcessHandle.allProcesses()
-        .flatMap(each -> users.describeUseBy(each).stream())
+        .flatMap(each -> users.describeSubvolumeUseByProcess(each).stream())
         .findFirst();
   }
 
-  private Optional<String> describeUseBy(ProcessHandle handle) {
+  private Optional<String> describeSubvolumeUseByProcess(ProcessHandle handle) {
     Path process = Path.of("/proc/" + handle.pid());
     List<Path> files = new ArrayList<>(List.of(process.resolve("cwd")));
     String mounts = "";

@@ -92,7 +92,7 @@ final class ZfsDriver implements DatasetDriver {
     if (pool.listReplicaAndCopyNames().isEmpty() && !pool.exists(pool.copies)) {
       zfs.run("create", "-o", "readonly=on", "-o", "mountpoint=none", pool.copies);
     }
-    pool.intentLogs.unmountLeftovers();
+    pool.intentLogs.unmountLeftoverTemporaryMounts();
     layout.completePendingChanges(epoch);
   }
 
@@ -140,7 +140,7 @@ final class ZfsDriver implements DatasetDriver {
     // latest snapshot, which another tool may have taken.
     return !pool.isOpenZfs()
         || !pool
-            .cachedQuery(
+            .runQueryUsingCache(
                 "get",
                 "-Hpr",
                 "-t",
@@ -176,7 +176,7 @@ final class ZfsDriver implements DatasetDriver {
   public void takeOffline(long epoch) throws IOException {
     List<ZfsDatasetInfo> parts = pool.listTree(pool.live);
     disableAutomaticMount(parts);
-    Optional<String> overlay = pool.mounts.findOverlayOn(pool.live);
+    Optional<String> overlay = pool.mounts.findOverlayMountWritingToDataset(pool.live);
     if (overlay.isPresent()) {
       throw new DatasetException(
           DatasetException.FailureReason.BUSY, pool.live + " is in use by " + overlay.get());
@@ -226,7 +226,7 @@ final class ZfsDriver implements DatasetDriver {
   public void rollBackReplica(@Nullable GenerationName to, long epoch) throws IOException {
     ZfsReplicaUpdater.discardPartialTransfers(pool, epoch);
     if (to != null) {
-      layout.rewind(to, epoch);
+      layout.rollBackReplicaPreservingNewerData(to, epoch);
     } else if (pool.exists(pool.replica)) {
       layout.preserveEntireReplica(epoch);
     }
@@ -242,7 +242,7 @@ final class ZfsDriver implements DatasetDriver {
           && part.snapshotsAfter(completeSnapshot).stream()
               .anyMatch(each -> each.generation().isPresent())
           && !new ZfsCleanup(pool).rollBackIfNoDataIsLost(part.name(), completeSnapshot)) {
-        layout.rewind(newest, epoch);
+        layout.rollBackReplicaPreservingNewerData(newest, epoch);
         break;
       }
     }
@@ -306,7 +306,7 @@ final class ZfsDriver implements DatasetDriver {
   @Override
   public DiskStatus diskStatus() throws IOException {
     List<String> space =
-        pool.cachedQuery("get", "-Hp", "-o", "value", "available,used", pool.poolName());
+        pool.runQueryUsingCache("get", "-Hp", "-o", "value", "available,used", pool.poolName());
     long free = Long.parseLong(space.get(0));
     ZfsMountPointInspector points = new ZfsMountPointInspector(set, pool);
     return new DiskStatus(

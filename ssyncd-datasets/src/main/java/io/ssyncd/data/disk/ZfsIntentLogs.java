@@ -92,7 +92,7 @@ final class ZfsIntentLogs {
    * Unmounts the temporary mounts left by an interrupted intent log replay, because they would be
    * mistaken for the mounts of a dataset in use.
    */
-  void unmountLeftovers() throws IOException {
+  void unmountLeftoverTemporaryMounts() throws IOException {
     for (Mount each : pool.mounts.read()) {
       if (MOUNT_POINT.matcher(each.mountPoint()).matches()
           && pool.isManagedDataset(each.source())) {

@@ -43,7 +43,7 @@ record ZfsMountTable(Path procDirectory) {
    * Returns an overlay mount that writes into the dataset or a descendant, if any. Such an overlay
    * does not make the unmount fail, so it must be detected separately.
    */
-  Optional<String> findOverlayOn(String dataset) throws IOException {
+  Optional<String> findOverlayMountWritingToDataset(String dataset) throws IOException {
     List<Mount> own = read().stream().filter(mount -> mount.belongsTo(dataset)).toList();
     for (KernelFileUsageScanner.KernelFileUsage overlay :
         KernelFileUsageScanner.parseOverlayMounts(readMountInfo())) {

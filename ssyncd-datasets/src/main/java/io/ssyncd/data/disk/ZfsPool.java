@@ -112,18 +112,19 @@ final class ZfsPool {
   boolean isOpenZfs() throws IOException {
     Boolean known = openZfs;
     if (known == null) {
-      known = cachedQuery("get", "-H", "-o", "property", "all", poolName()).contains("written");
+      known =
+          runQueryUsingCache("get", "-H", "-o", "property", "all", poolName()).contains("written");
       openZfs = known;
     }
     return known;
   }
 
   String getProperty(String property, String datasetName) throws IOException {
-    return cachedQuery("get", "-Hp", "-o", "value", property, datasetName).get(0);
+    return runQueryUsingCache("get", "-Hp", "-o", "value", property, datasetName).get(0);
   }
 
   /** Returns the output of a read-only {@code zfs} command, from the cache if possible. */
-  List<String> cachedQuery(String... command) throws IOException {
+  List<String> runQueryUsingCache(String... command) throws IOException {
     return zfs.outputCache.get(List.of(command), zfs::runReadOnly);
   }
 
@@ -189,7 +190,7 @@ final class ZfsPool {
   /** Returns the snapshots in the pool that have clones. */
   Set<String> cloneOrigins() throws IOException {
     return new HashSet<>(
-        cachedQuery("list", "-Hr", "-t", "filesystem", "-o", "origin", poolName()));
+        runQueryUsingCache("list", "-Hr", "-t", "filesystem", "-o", "origin", poolName()));
   }
 
   /** Returns the bytes written to a dataset or snapshot since a snapshot. OpenZFS only. */
@@ -221,10 +222,10 @@ final class ZfsPool {
    * Returns a dataset and its descendants, parents first. The list is empty if the dataset does not
    * exist.
    */
-  List<ZfsDatasetInfo> listTree(String top) throws IOException {
+  List<ZfsDatasetInfo> listTree(String rootDataset) throws IOException {
     List<String> get =
         new ArrayList<>(
-            List.of("get", "-Hpr", "guid,createtxg,userrefs," + TARGET_PATH_PROPERTY, top));
+            List.of("get", "-Hpr", "guid,createtxg,userrefs," + TARGET_PATH_PROPERTY, rootDataset));
     if (isOpenZfs()) {
       get.addAll(2, List.of("-t", "all"));
     }
@@ -249,7 +250,7 @@ final class ZfsPool {
                 parts.add(
                     new ZfsDatasetInfo(
                         name,
-                        name.substring(top.length()),
+                        name.substring(rootDataset.length()),
                         its.requireValue("guid"),
                         its.values(),
                         its.localPropertyNames(),

@@ -50,8 +50,9 @@ final class ZfsReplicaRestructurer {
    * Rolls the replica back to the given snapshot without losing later data. The current replica is
    * set aside for the operator, and a clone of the snapshot becomes the new replica.
    */
-  void rewind(GenerationName to, long epoch) throws IOException {
-    zfs.run("rename", pool.replica, rewindPrefix + to.snapshotName());
+  void rollBackReplicaPreservingNewerData(GenerationName targetSnapshot, long epoch)
+      throws IOException {
+    zfs.run("rename", pool.replica, rewindPrefix + targetSnapshot.snapshotName());
     completePendingChanges(epoch);
   }
 

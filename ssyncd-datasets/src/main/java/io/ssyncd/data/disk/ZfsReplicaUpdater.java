@@ -126,7 +126,7 @@ final class ZfsReplicaUpdater {
               + " uses it as the replica: {}",
           e.getMessage());
       discardPartialTransfers(pool, epoch);
-      layout.rewind(common.get().generation().orElseThrow(), epoch);
+      layout.rollBackReplicaPreservingNewerData(common.get().generation().orElseThrow(), epoch);
       transferWithFullCopyFallback();
     }
   }
@@ -290,7 +290,7 @@ final class ZfsReplicaUpdater {
             .allMatch(each -> each.generation().isEmpty())) {
       return replicaTree;
     }
-    layout.rewind(common.get().generation().orElseThrow(), epoch);
+    layout.rollBackReplicaPreservingNewerData(common.get().generation().orElseThrow(), epoch);
     return pool.listTree(pool.replica);
   }
 

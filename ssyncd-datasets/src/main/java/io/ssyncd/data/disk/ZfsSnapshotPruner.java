@@ -69,7 +69,7 @@ final class ZfsSnapshotPruner {
       // Also prune old snapshots that exist on child datasets but not on the top-level dataset. An
       // interrupted transfer left them behind, and a later transfer has superseded them.
       if (obsolete.contains(name) || (!retained.contains(name) && name.number() < newest)) {
-        SafeToDeleteProof proof = deletionProofFor(name);
+        SafeToDeleteProof proof = proveSnapshotIsSafeToDelete(name);
         if (proof.isValid()) {
           destroy(name, proof, incrementalBasesToBookmark.contains(name) && pool.isOpenZfs());
         } else {
@@ -103,7 +103,7 @@ final class ZfsSnapshotPruner {
     }
   }
 
-  private SafeToDeleteProof deletionProofFor(GenerationName name) {
+  private SafeToDeleteProof proveSnapshotIsSafeToDelete(GenerationName name) {
     if (duplicate != null && duplicate.name().equals(name)) {
       GenerationName base = duplicate.identicalPreviousSnapshot();
       return SafeToDeleteProof.forDataEqualToSnapshot(
@@ -113,7 +113,7 @@ final class ZfsSnapshotPruner {
     }
     return tree.get(0).snapshot(name).isPresent()
         ? SafeToDeleteProof.forSupersededSnapshot(name, localSnapshots)
-        : deletionProofForChildOnlyGeneration(name);
+        : proveChildOnlySnapshotIsSafeToDelete(name);
   }
 
   /**
@@ -121,7 +121,7 @@ final class ZfsSnapshotPruner {
    * but not on the top-level dataset. The proof is valid only if a later snapshot on this disk
    * supersedes that snapshot.
    */
-  private SafeToDeleteProof deletionProofForChildOnlyGeneration(GenerationName name) {
+  private SafeToDeleteProof proveChildOnlySnapshotIsSafeToDelete(GenerationName name) {
     List<DatasetSnapshot> line = new ArrayList<>(List.of(new DatasetSnapshot(name, "", 0)));
     line.addAll(localSnapshots);
     return SafeToDeleteProof.forSupersededSnapshot(name, line);
@@ -137,7 +137,7 @@ final class ZfsSnapshotPruner {
         Collections.max(
             collectGenerationNames(parts), Comparator.comparingLong(GenerationName::number));
     SafeToDeleteProof proof =
-        deletionProofForChildOnlyGeneration(last)
+        proveChildOnlySnapshotIsSafeToDelete(last)
             .invalidatedBy(
                 collectGenerationNames(parts).stream().anyMatch(each -> each.epoch() == 0),
                 "it has a snapshot that ssyncd never registered for replication");

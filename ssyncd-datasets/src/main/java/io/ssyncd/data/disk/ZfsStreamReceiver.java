@@ -120,13 +120,14 @@ final class ZfsStreamReceiver {
     int count = present.size();
     while (present.indexOf(base) >= 0
         && !known.contains(present.get(count - 1))
-        && destroyIfIdentical(present.get(count - 1), base)) {
+        && destroySnapshotIfIdenticalToBase(present.get(count - 1), base)) {
       count--;
     }
     snapshotsAtStreamEnd = present.subList(0, count);
   }
 
-  private boolean destroyIfIdentical(String snapshot, String base) throws IOException {
+  private boolean destroySnapshotIfIdenticalToBase(String snapshot, String base)
+      throws IOException {
     try {
       SafeToDeleteProof proof =
           SafeToDeleteProof.forDataEqualToSnapshot(

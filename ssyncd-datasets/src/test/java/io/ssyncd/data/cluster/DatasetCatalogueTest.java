@@ -83,7 +83,7 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void prunesBaseSnapshotWhenMemberIsUnreachableForTooLong() {
+  void stopsKeepingSnapshotForLongUnreachableMember() {
     DatasetCatalogue held = STARTED.withUpdatedReplicaState("b", generationAt(1), null, MINUTE);
 
     assertThat(catalogueAfterMinutes(DAY, held, new SnapshotRetention(0, 64, 0, 0)).generations())
@@ -132,7 +132,7 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void ignoresLogEntryThatIsDuplicateOrFromAnotherLeaderEpoch() throws IOException {
+  void ignoresDuplicateStaleAndMalformedLogEntries() throws IOException {
     DatasetCatalogueTable table = new DatasetCatalogueTable();
     DatasetCatalogue next =
         STARTED

@@ -57,7 +57,7 @@ class FileSystemCommandTest {
   }
 
   @Test
-  void runsDestructiveCommandOnlyWithValidDeletionProof() throws IOException {
+  void refusesToDestroyDataUnlessDeletionIsProvenSafe() throws IOException {
     FileSystemCommand program = script("rwx------", "touch \"$0.ran\"");
     DatasetSnapshot first = new DatasetSnapshot(new GenerationName(7, 1), "a", 0);
     DatasetSnapshot second = new DatasetSnapshot(new GenerationName(7, 2), "b", 0);

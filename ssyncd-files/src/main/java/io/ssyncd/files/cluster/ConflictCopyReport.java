@@ -56,24 +56,24 @@ record ConflictCopyReport(int count, List<String> newest) {
     return new ConflictCopyReport(copies.size(), lines);
   }
 
-  private static String describeOverwrittenEdit(Path root, DisplacedEdit each) {
-    if (each.hasCopy()) {
+  private static String describeOverwrittenEdit(Path root, DisplacedEdit edit) {
+    if (edit.hasCopy()) {
       return "the edit of "
-          + each.path()
+          + edit.path()
           + " was overwritten because "
-          + each.describeCause()
+          + edit.describeCause()
           + ". The conflict copy is "
           + root
           + "/"
-          + each.copy();
+          + edit.copy();
     }
     String change =
-        each.undoneOwnerAndMode().equals(UndoneChanges.DELETED)
-            ? "the deletion of " + each.path()
-            : "the change of " + each.path() + " to " + each.undoneOwnerAndMode();
+        edit.undoneOwnerAndMode().equals(UndoneChanges.DELETED)
+            ? "the deletion of " + edit.path()
+            : "the change of " + edit.path() + " to " + edit.undoneOwnerAndMode();
     return change
         + " was undone because "
-        + each.describeCause()
+        + edit.describeCause()
         + ". Repeat the change if you still need it";
   }
 

@@ -52,7 +52,7 @@ final class ConflictCopyTracker {
     }
     if (!now.equals(copies)) {
       copies = now;
-      report = ConflictCopyReport.summarize(tree.set().path(), now);
+      report = ConflictCopyReport.summarize(tree.fileSetConfig().path(), now);
       compared.clear();
       retryNanos = System.nanoTime();
     }
@@ -69,7 +69,7 @@ final class ConflictCopyTracker {
     }
     long oldestBase = copies.stream().mapToLong(DisplacedEdit::base).min().orElseThrow();
     List<FileSetVersion> proven =
-        context.table().historyOf(tree.set().name()).all().stream()
+        context.table().historyOf(tree.fileSetConfig().name()).all().stream()
             .filter(
                 each -> each.state() == FileSetVersion.State.PROVEN && each.number() >= oldestBase)
             .toList();
@@ -85,7 +85,7 @@ final class ConflictCopyTracker {
   }
 
   private boolean deleteCopiesContainedIn(FileSetVersion version) {
-    String name = tree.set().name();
+    String name = tree.fileSetConfig().name();
     try {
       Manifest manifest =
           context
@@ -109,7 +109,7 @@ final class ConflictCopyTracker {
     tree.dismissConflictCopies();
     log.info(
         "File set {}: an operator dismissed {} conflict copies.",
-        tree.set().name(),
+        tree.fileSetConfig().name(),
         dismissed.size());
     reloadCopies();
     return dismissed.size();

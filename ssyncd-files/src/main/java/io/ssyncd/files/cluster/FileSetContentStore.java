@@ -177,10 +177,13 @@ final class FileSetContentStore {
         each -> each.state() != State.DROPPED || each.author().equals(member));
   }
 
-  private Set<Hash> manifestHashesOfMatchingVersions(Predicate<FileSetVersion> which) {
+  private Set<Hash> manifestHashesOfMatchingVersions(Predicate<FileSetVersion> versionFilter) {
     Set<Hash> manifests = new HashSet<>();
     for (FileSetVersionHistory versions : table.historiesByFileSet().values()) {
-      versions.all().stream().filter(which).map(FileSetVersion::manifest).forEach(manifests::add);
+      versions.all().stream()
+          .filter(versionFilter)
+          .map(FileSetVersion::manifest)
+          .forEach(manifests::add);
     }
     return manifests;
   }

@@ -150,7 +150,7 @@ final class FileSetCoordinator {
 
   private void advanceRollout(String name, FileSetVersionHistory versions) {
     FileSetWorker own = sets.findWorker(name);
-    @Nullable FileSet set = own == null ? null : own.tree().set();
+    @Nullable FileSet set = own == null ? null : own.tree().fileSetConfig();
     FileSetLogEntry step =
         proposing.contains(name)
             ? null
@@ -162,7 +162,7 @@ final class FileSetCoordinator {
                             name,
                             context.timings(),
                             sets.peerStates()::stateOf,
-                            (member, version) -> requestReload(member, name, version)))
+                            (member, version) -> askMemberToReloadService(member, name, version)))
                 .nextStep(versions, sets.peerStates().membersToAwait(name, set), System.nanoTime());
     if (step != null) {
       log.info("{}", step);
@@ -180,32 +180,33 @@ final class FileSetCoordinator {
    * Called when Raft has committed, or failed to confirm, the log entry for a rollout step. A
    * failure is only logged, because the coordinator's next periodic run decides the step again.
    */
-  private void onProposalComplete(String name, @Nullable Throwable error) {
-    proposing.remove(name);
+  private void onProposalComplete(String fileSetName, @Nullable Throwable error) {
+    proposing.remove(fileSetName);
     if (error != null) {
       log.warn(
           "File set {}: the leader could not confirm that the Raft log entry for a version's next"
               + " rollout step was committed: {}",
-          name,
+          fileSetName,
           FileSetContext.errorMessage(error));
     }
   }
 
-  private void requestReload(ClusterLink.Member member, String name, long version) {
-    FileSetWorker own = sets.findWorker(name);
+  private void askMemberToReloadService(
+      ClusterLink.Member member, String fileSetName, long version) {
+    FileSetWorker own = sets.findWorker(fileSetName);
     if (!member.self()) {
       var unused =
           context
               .link()
               .ask(
                   member.name(),
-                  FileSetPeerRequest.createServiceReloadRequest(name, version).encode())
+                  FileSetPeerRequest.createServiceReloadRequest(fileSetName, version).encode())
               .exceptionally(
                   error -> {
                     log.debug(
                         "Could not send {} the request to reload file set {}.",
                         member.name(),
-                        name,
+                        fileSetName,
                         error);
                     return new byte[0];
                   });

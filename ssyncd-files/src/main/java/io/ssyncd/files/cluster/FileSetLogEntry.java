@@ -31,7 +31,7 @@ sealed interface FileSetLogEntry {
   /** The maximum number of versions that a file set keeps. */
   int MAX_KEEP = 100;
 
-  String set();
+  String fileSetName();
 
   /** Truncates a string to {@link #MAX_TEXT_LENGTH} characters. */
   static String truncate(String text) {
@@ -48,7 +48,7 @@ sealed interface FileSetLogEntry {
    *     configuration
    */
   record StageVersion(
-      String set,
+      String fileSetName,
       long precedingVersion,
       Hash manifest,
       String author,
@@ -62,7 +62,7 @@ sealed interface FileSetLogEntry {
    *
    * @param reason the reason to show to operators; may be empty
    */
-  record ChangeState(String set, long version, FileSetVersion.State to, String reason)
+  record ChangeState(String fileSetName, long version, FileSetVersion.State to, String reason)
       implements FileSetLogEntry {
     public ChangeState {
       reason = truncate(reason);
@@ -79,7 +79,7 @@ sealed interface FileSetLogEntry {
             case STAGED -> "is staged";
           };
       return "file set "
-          + set
+          + fileSetName
           + ": version "
           + version
           + " "
@@ -95,7 +95,7 @@ sealed interface FileSetLogEntry {
       out.writeByte(FORMAT);
       if (this instanceof StageVersion stage) {
         out.writeByte(1);
-        out.writeUTF(stage.set);
+        out.writeUTF(stage.fileSetName);
         out.writeLong(stage.precedingVersion);
         out.write(stage.manifest.bytes().toArray());
         out.writeUTF(stage.author);
@@ -104,7 +104,7 @@ sealed interface FileSetLogEntry {
         out.writeBoolean(stage.dryRun);
       } else if (this instanceof ChangeState move) {
         out.writeByte(2);
-        out.writeUTF(move.set);
+        out.writeUTF(move.fileSetName);
         out.writeLong(move.version);
         out.writeByte(move.to.ordinal() + 1);
         out.writeUTF(move.reason);

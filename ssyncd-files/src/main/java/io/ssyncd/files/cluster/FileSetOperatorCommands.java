@@ -51,7 +51,7 @@ abstract class FileSetOperatorCommands implements FileSets {
     return localSetsOrThrow().context();
   }
 
-  private FileSetWorker requireSet(String set) {
+  private FileSetWorker requireWorkerForFileSet(String set) {
     FileSetWorker found = localSetsOrThrow().findWorker(set);
     if (found == null) {
       throw new IllegalArgumentException("this member has no file set named " + set);
@@ -68,7 +68,7 @@ abstract class FileSetOperatorCommands implements FileSets {
   }
 
   private FileSetStatus status(FileSetWorker worker) {
-    FileSet set = worker.tree().set();
+    FileSet set = worker.tree().fileSetConfig();
     FileSetVersionHistory versions = context().table().historyOf(set.name());
     long current = versions.currentNumber();
     List<FileSetStatus.MemberCopyStatus> members =
@@ -114,17 +114,18 @@ abstract class FileSetOperatorCommands implements FileSets {
   }
 
   @Override
-  public CompletableFuture<FileSetStatus> verify(String set) {
-    FileSetWorker worker = requireSet(set);
+  public CompletableFuture<FileSetStatus> rescanOnReachableMembers(String set) {
+    FileSetWorker worker = requireWorkerForFileSet(set);
     return new FileSetRescan(localSetsOrThrow(), worker)
-        .rescan(FileSetPeerStates.membersHoldingSet(context().link(), worker.tree().set()))
+        .rescan(
+            FileSetPeerStates.membersHoldingSet(context().link(), worker.tree().fileSetConfig()))
         .thenApply(done -> status(worker));
   }
 
   @Override
   public List<FileSetVersion> history(String set) {
     List<FileSetVersion> all =
-        new ArrayList<>(context().table().historyOf(requireSet(set).name()).all());
+        new ArrayList<>(context().table().historyOf(requireWorkerForFileSet(set).name()).all());
     Collections.reverse(all);
     return Collections.unmodifiableList(all);
   }
@@ -139,7 +140,7 @@ abstract class FileSetOperatorCommands implements FileSets {
               + " characters, but the limit is "
               + FileSetLogEntry.MAX_TEXT_LENGTH);
     }
-    FileSetWorker worker = requireSet(set);
+    FileSetWorker worker = requireWorkerForFileSet(set);
     String why =
         dryRun ? FileSetLogEntry.truncate(note.isEmpty() ? "dry run" : "dry run: " + note) : note;
     CompletableFuture<FileSetVersion> done =
@@ -149,14 +150,15 @@ abstract class FileSetOperatorCommands implements FileSets {
         ? done
         : done.thenCompose(
             version ->
-                failIfIncomplete(version, worker.tree().pathsOmittedFromLastPublish(), dryRun));
+                failIfFilesWereOmitted(
+                    version, worker.tree().pathsOmittedFromLastPublish(), dryRun));
   }
 
   /**
    * Fails a publish request if some files were left out of the version, because scripts take
    * success to mean that every file was replicated.
    */
-  private static CompletableFuture<FileSetVersion> failIfIncomplete(
+  private static CompletableFuture<FileSetVersion> failIfFilesWereOmitted(
       FileSetVersion version, List<WithheldPath> omitted, boolean dryRun) {
     boolean accepted =
         dryRun
@@ -173,14 +175,15 @@ abstract class FileSetOperatorCommands implements FileSets {
 
   @Override
   public CompletableFuture<FileSetVersion> restore(String set, long version) {
-    FileSetWorker worker = requireSet(set);
-    return submitPublication(worker, done -> worker.publisher().restore(version, done));
+    FileSetWorker worker = requireWorkerForFileSet(set);
+    return submitPublication(
+        worker, done -> worker.publisher().republishEarlierVersion(version, done));
   }
 
   @Override
   public CompletableFuture<FileSetVersion> restoreLastStoredVersion(String set) {
-    FileSetWorker worker = requireSet(set);
-    return callOnSetThread(worker, worker::restoreLastKnown);
+    FileSetWorker worker = requireWorkerForFileSet(set);
+    return callOnFileSetThread(worker, worker::restoreLastStoredVersion);
   }
 
   @Override
@@ -190,15 +193,15 @@ abstract class FileSetOperatorCommands implements FileSets {
 
   @Override
   public SortedMap<String, Integer> conflictCopyCounts() {
-    return mapEachSet(set -> set.state().conflictCopies().count());
+    return computeForEachFileSet(set -> set.state().conflictCopies().count());
   }
 
   @Override
   public SortedMap<String, List<WithheldPath>> withheldPaths() {
-    return mapEachSet(set -> set.tree().withheldPaths());
+    return computeForEachFileSet(set -> set.tree().withheldPaths());
   }
 
-  private <T> SortedMap<String, T> mapEachSet(Function<FileSetWorker, T> value) {
+  private <T> SortedMap<String, T> computeForEachFileSet(Function<FileSetWorker, T> value) {
     SortedMap<String, T> values = new TreeMap<>();
     LocalFileSets now = localSetsOrNull();
     if (now != null) {
@@ -214,7 +217,7 @@ abstract class FileSetOperatorCommands implements FileSets {
     return done;
   }
 
-  private static <T> CompletableFuture<T> callOnSetThread(
+  private static <T> CompletableFuture<T> callOnFileSetThread(
       FileSetWorker worker, Callable<T> operation) {
     CompletableFuture<T> done = new CompletableFuture<>();
     submitOrFail(
@@ -241,19 +244,20 @@ abstract class FileSetOperatorCommands implements FileSets {
 
   @Override
   public CompletableFuture<Manifest> manifest(String set, String of) {
-    FileSetWorker worker = requireSet(set);
+    FileSetWorker worker = requireWorkerForFileSet(set);
     if (of.isEmpty()) {
-      return callOnSetThread(worker, () -> worker.tree().readCurrentManifest());
+      return callOnFileSetThread(worker, () -> worker.tree().readCurrentManifest());
     }
     Optional<ClusterLink.Member> member =
-        FileSetPeerStates.membersHoldingSet(context().link(), worker.tree().set()).stream()
+        FileSetPeerStates.membersHoldingSet(context().link(), worker.tree().fileSetConfig())
+            .stream()
             .filter(each -> each.name().equals(of))
             .findFirst();
     if (member.isPresent()) {
       return new FileSetRescan(localSetsOrThrow(), worker)
           .rescan(List.of(member.get()))
           .thenCompose(
-              done -> callOnSetThread(worker, () -> fetchMemberManifest(set, member.get())));
+              done -> callOnFileSetThread(worker, () -> fetchMemberManifest(set, member.get())));
     }
     FileSetVersion version =
         of.matches("[0-9]{1,18}")
@@ -263,7 +267,7 @@ abstract class FileSetOperatorCommands implements FileSets {
       throw new IllegalArgumentException(
           of + " is neither a version nor a member of file set " + set);
     }
-    return callOnSetThread(
+    return callOnFileSetThread(
         worker,
         () ->
             context()
@@ -287,7 +291,7 @@ abstract class FileSetOperatorCommands implements FileSets {
 
   @Override
   public byte[] read(String set, Hash hash, int maxBytes) throws IOException {
-    FileSetWorker worker = requireSet(set);
+    FileSetWorker worker = requireWorkerForFileSet(set);
     for (FileSetVersion version : history(set)) {
       Hash manifest = version.manifest();
       if (context().contents().blobs().has(manifest)
@@ -332,7 +336,7 @@ abstract class FileSetOperatorCommands implements FileSets {
 
   @Override
   public void reconfigure(FileSet set) {
-    FileSetWorker unused = requireSet(set.name());
+    FileSetWorker unused = requireWorkerForFileSet(set.name());
     localSetsOrThrow().reconfigure(set);
   }
 }

@@ -75,7 +75,7 @@ final class FileSetPublisher {
       Supplier<String> publishBlocker,
       Executor setExecutor) {
     this.tree = tree;
-    this.name = tree.set().name();
+    this.name = tree.fileSetConfig().name();
     this.context = context;
     this.proposals = proposals;
     this.ownVersions = ownVersions;
@@ -156,21 +156,21 @@ final class FileSetPublisher {
    * Publishes an earlier version again, and completes {@code done} with the outcome. Version 0
    * selects the version before the current one.
    */
-  void restore(long number, CompletableFuture<FileSetVersion> done) {
-    Runnable retry = () -> restore(number, done);
+  void republishEarlierVersion(long versionNumber, CompletableFuture<FileSetVersion> done) {
+    Runnable retry = () -> republishEarlierVersion(versionNumber, done);
     try {
       FileSetVersionHistory history = checkPublishAllowedOrDefer(retry, done);
       if (history == null) {
         return;
       }
       FileSetVersion restoredVersion =
-          number == 0 ? previousSuccessfulVersion(history) : history.find(number);
+          versionNumber == 0 ? previousSuccessfulVersion(history) : history.find(versionNumber);
       if (restoredVersion == null) {
         throw new IllegalArgumentException(
-            number == 0
+            versionNumber == 0
                 ? "there is no earlier version to restore"
                 : "version "
-                    + number
+                    + versionNumber
                     + " is not in the history. Run ssyncdctl files history to list the versions");
       }
       // Fetch the restored version's files before proposing it, because the other members will
@@ -304,7 +304,7 @@ final class FileSetPublisher {
             manifest,
             context.self(),
             options.note(),
-            tree.set().keep(),
+            tree.fileSetConfig().keep(),
             options.dryRun());
     var unused =
         context

@@ -114,6 +114,6 @@ final class FileSetReadiness {
         ? Readiness.READY
         : Readiness.notReady(
                 "some local files are not replicated; session replication is not affected")
-            .asDeliberate();
+            .asIntendedByOperator();
   }
 }

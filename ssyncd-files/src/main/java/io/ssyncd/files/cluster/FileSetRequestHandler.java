@@ -40,9 +40,9 @@ final class FileSetRequestHandler {
    * Handles an encoded request from another member; see {@link
    * io.ssyncd.log.ReplicatedLog.Questions}. The future fails if the request is refused.
    */
-  CompletableFuture<byte[]> handle(String from, byte[] bytes) {
+  CompletableFuture<byte[]> handle(String senderName, byte[] encodedRequest) {
     try {
-      FileSetPeerRequest request = FileSetPeerRequest.decode(bytes);
+      FileSetPeerRequest request = FileSetPeerRequest.decode(encodedRequest);
       if (request.kind() == FileSetPeerRequest.RequestType.STATES) {
         return CompletableFuture.completedFuture(FileSetMemberState.encode(localStates()));
       }
@@ -53,7 +53,10 @@ final class FileSetRequestHandler {
       return switch (request.kind()) {
         case CHUNK, WHOLE -> {
           CompletableFuture<byte[]> response = new CompletableFuture<>();
-          disk.execute(() -> completeWithContents(from, set.tree().set(), request, response));
+          disk.execute(
+              () ->
+                  respondWithRequestedBlobs(
+                      senderName, set.tree().fileSetConfig(), request, response));
           yield response;
         }
         case RELOAD -> {
@@ -84,7 +87,7 @@ final class FileSetRequestHandler {
    * future with the original, unwrapped exception, because its message is shown to operators on the
    * requesting member.
    */
-  private void completeWithContents(
+  private void respondWithRequestedBlobs(
       String from, FileSet set, FileSetPeerRequest request, CompletableFuture<byte[]> response) {
     try {
       response.complete(readContents(from, set, request));

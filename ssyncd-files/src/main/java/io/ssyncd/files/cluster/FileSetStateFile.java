@@ -87,14 +87,17 @@ final class FileSetStateFile {
   }
 
   /**
-   * Persists the manifest hash of version {@code to} before it replaces version {@code from}. The
-   * hashes of all other versions are discarded.
+   * Persists the manifest hash of version {@code nextVersion} before it replaces version {@code
+   * installedVersion}. The hashes of all other versions are discarded.
    */
-  void saveManifestHashBeforeInstall(long from, long to, Hash manifest) throws IOException {
+  void saveManifestHashBeforeInstall(long installedVersion, long nextVersion, Hash nextManifestHash)
+      throws IOException {
     Properties next = copyProperties();
     next.keySet()
-        .removeIf(name -> name.toString().startsWith(MANIFEST) && !name.equals(MANIFEST + from));
-    next.setProperty(MANIFEST + to, manifest.toString());
+        .removeIf(
+            name ->
+                name.toString().startsWith(MANIFEST) && !name.equals(MANIFEST + installedVersion));
+    next.setProperty(MANIFEST + nextVersion, nextManifestHash.toString());
     write(next);
   }
 

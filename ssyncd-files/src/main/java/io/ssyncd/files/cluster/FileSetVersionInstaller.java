@@ -51,7 +51,7 @@ final class FileSetVersionInstaller {
       RecentVersionProposals proposals,
       OwnVersionTracker ownVersions,
       Runnable reportState) {
-    this.name = tree.set().name();
+    this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.stateFile = stateFile;
     this.context = context;
@@ -135,7 +135,7 @@ final class FileSetVersionInstaller {
       if (reloaded.version() != number && reloaded.version() != tree.liveVersion()) {
         // The recorded result of the last service reload is outdated: its version is neither the
         // one to install nor the installed one, for example after a rollback. Discard that result.
-        reloadState.reset();
+        reloadState.resetProgressToLastReloadedVersion();
       }
       failedVersion = 0;
       lagReason = wanted == null ? describeMissingRollbackTarget() : "";
@@ -151,7 +151,7 @@ final class FileSetVersionInstaller {
    * Verifies the stored contents of the live version, and rebuilds damaged contents from the live
    * directory.
    */
-  void repairStoredContents() {
+  void verifyAndRepairInstalledVersionBlobs() {
     installer.verifyRollbackCopy();
   }
 
@@ -167,7 +167,7 @@ final class FileSetVersionInstaller {
             + live.number()
             + " failed to reload, but there is no earlier version to roll back to. The new files"
             + " stay in place. The previous files are in "
-            + tree.set().path().resolve(".ssyncd/aside");
+            + tree.fileSetConfig().path().resolve(".ssyncd/aside");
   }
 
   private void recordFailure(long version, Duration retryDelay, Exception failure) {
@@ -222,8 +222,8 @@ final class FileSetVersionInstaller {
    *
    * @throws IOException if there is no such version, or if the installation fails
    */
-  FileSetVersion restoreLastKnown() throws IOException, RefusedException {
-    repairStoredContents();
+  FileSetVersion restoreLastStoredVersion() throws IOException, RefusedException {
+    verifyAndRepairInstalledVersionBlobs();
     List<FileSetVersion> all = new ArrayList<>(context.table().historyOf(name).all());
     Collections.reverse(all);
     for (FileSetVersion each : all) {

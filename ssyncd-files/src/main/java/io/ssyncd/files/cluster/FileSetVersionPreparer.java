@@ -48,7 +48,7 @@ final class FileSetVersionPreparer {
       RecentVersionProposals proposals,
       Runnable reportState,
       Consumer<FileSetStepProgress> onAcceptedVersionFailed) {
-    this.name = tree.set().name();
+    this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.context = context;
     this.proposals = proposals;
@@ -133,15 +133,15 @@ final class FileSetVersionPreparer {
     return named.manifest();
   }
 
-  private void reportProgress(long version, int done) {
+  private void reportProgress(long version, int completedWorkUnits) {
     // Keep the error text of an earlier failed attempt to prepare this version, so that the leader
     // can report it if the preparation times out.
     progress =
         FileSetStepProgress.ofWorkInProgress(
-            version, done, progress.version() == version ? progress.reason() : "");
+            version, completedWorkUnits, progress.version() == version ? progress.reason() : "");
     // Report progress at most once per polling interval of the leader, because each report reads
     // the disk.
-    if (done == 0
+    if (completedWorkUnits == 0
         || System.nanoTime() - reportedNanos > context.timings().rolloutPollInterval().toNanos()) {
       reportedNanos = System.nanoTime();
       reportState.run();

@@ -48,7 +48,7 @@ final class FileSetVersionSwitcher {
       FileSetContext context,
       RecentVersionProposals proposals,
       OwnVersionTracker ownVersions) {
-    this.name = tree.set().name();
+    this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.stateFile = stateFile;
     this.context = context;
@@ -100,7 +100,9 @@ final class FileSetVersionSwitcher {
     // from its history, or the directory has no installed version and so may be on another disk.
     // The existing files must then be backed up as conflict copies.
     boolean inDoubt =
-        base == 0 ? own != null : ownVersions.isOwnVersionPossiblyPruned(versions, base);
+        base == 0
+            ? own != null
+            : ownVersions.mayOwnVersionHaveBeenPrunedFromHistory(versions, base);
     if (base == 0) {
       own = null;
     }
@@ -113,7 +115,7 @@ final class FileSetVersionSwitcher {
       base = own.number();
     }
     boolean madeFromLiveDirectory =
-        proposals.isMadeFromLiveDirectory(versions, next)
+        proposals.wasProposedFromLocalLiveDirectory(versions, next)
             || (own != null && own.number() == next.number());
     Manifest manifest = contents.load(next.manifest()).manifest();
     boolean preserveBase =
@@ -170,20 +172,22 @@ final class FileSetVersionSwitcher {
    * successfully. Before another version is installed, those files must be saved as conflict
    * copies.
    */
-  private boolean hasEditsFromIncompleteRollout(FileSetVersionHistory versions, long base) {
-    FileSetVersion installed = versions.find(base);
+  private boolean hasEditsFromIncompleteRollout(
+      FileSetVersionHistory versions, long installedVersion) {
+    FileSetVersion installed = versions.find(installedVersion);
     if (installed == null
-        ? base != 0 && stateFile.unfinishedRolloutVersionWithLocalEdits() == base
+        ? installedVersion != 0
+            && stateFile.unfinishedRolloutVersionWithLocalEdits() == installedVersion
         : hasLocalEditsAndIsNotRolledOut(installed)) {
       return true;
     }
     // An interrupted installation may have left files of a newer version in the directory. Check
     // whether such a version contained this member's edits and was rolled back.
-    return tree.liveVersion() != base
+    return tree.liveVersion() != installedVersion
         && versions.all().stream()
             .anyMatch(
                 each ->
-                    each.number() > base
+                    each.number() > installedVersion
                         && each.state() == State.BACK
                         && hasLocalEditsAndIsNotRolledOut(each));
   }

@@ -75,16 +75,16 @@ final class FileSetVersionTable implements StateMachine {
     } catch (IOException e) {
       return Outcome.MALFORMED;
     }
-    FileSetVersionHistory before = historyOf(step.set());
+    FileSetVersionHistory before = historyOf(step.fileSetName());
     Outcome outcome = before.validate(step);
     if (outcome == Outcome.APPLIED) {
-      if (!sets.containsKey(step.set()) && sets.size() >= MAX_SETS) {
+      if (!sets.containsKey(step.fileSetName()) && sets.size() >= MAX_SETS) {
         return Outcome.CONFLICT;
       }
       SortedMap<String, FileSetVersionHistory> next = new TreeMap<>(sets);
-      next.put(step.set(), before.apply(step, index, atMs));
+      next.put(step.fileSetName(), before.apply(step, index, atMs));
       sets = Collections.unmodifiableSortedMap(next);
-      onSetChanged.accept(step.set());
+      onSetChanged.accept(step.fileSetName());
     }
     return outcome;
   }

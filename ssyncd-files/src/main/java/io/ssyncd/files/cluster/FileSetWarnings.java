@@ -27,7 +27,7 @@ final class FileSetWarnings {
   private FileSetWarnings(LocalFileSets sets, FileSetWorker worker) {
     this.sets = sets;
     this.worker = worker;
-    this.set = worker.tree().set();
+    this.set = worker.tree().fileSetConfig();
   }
 
   static List<Warning> collect(LocalFileSets sets, FileSetWorker worker) {

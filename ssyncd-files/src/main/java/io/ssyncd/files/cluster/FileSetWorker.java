@@ -76,7 +76,7 @@ final class FileSetWorker implements AutoCloseable {
       FileSetStateFile stateFile,
       FileSetContext context,
       FileSelectionGuard selectionGuard) {
-    this.name = tree.set().name();
+    this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.context = context;
     RecentVersionProposals proposals = new RecentVersionProposals(context.self());
@@ -94,7 +94,7 @@ final class FileSetWorker implements AutoCloseable {
             this::execute);
     this.edits = new LocalEditPublisher(tree, context, publishing);
     this.copies = new ConflictCopyTracker(tree, context);
-    this.settingsDigest = FileSetSettingsDigest.of(tree.set());
+    this.settingsDigest = FileSetSettingsDigest.of(tree.fileSetConfig());
     this.state = initialState();
     this.thread = Threads.newDaemon("files-" + name, this::run);
     this.stateFile = stateFile;
@@ -102,7 +102,7 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   void start() {
-    tree.onChange(
+    tree.setFileChangeListener(
         () -> {
           changed = true;
           wake();
@@ -124,12 +124,12 @@ final class FileSetWorker implements AutoCloseable {
    * Then updates the state that is reported to other members. Must be called on the file set's
    * thread.
    */
-  FileSetVersion restoreLastKnown() throws IOException, RefusedException {
-    FileSetVersion written = installer.restoreLastKnown();
+  FileSetVersion restoreLastStoredVersion() throws IOException, RefusedException {
+    FileSetVersion written = installer.restoreLastStoredVersion();
     scan(ScanDepth.CHANGED_FILES);
     compareWithLiveVersion();
     if (matchesLiveVersion && digest != null) {
-      edits.publishOrWarn(matchesLiveVersion, digest);
+      edits.publishEditsIfDueOrUpdateWarning(matchesLiveVersion, digest);
     }
     copies.deleteCopiesContainedInRolledOutVersions();
     updateState();
@@ -283,7 +283,7 @@ final class FileSetWorker implements AutoCloseable {
             && compared
             && scannedVersion == tree.liveVersion()
             && tree.isStableEnoughToPublish()) {
-          edits.publishOrWarn(matchesLiveVersion, digest);
+          edits.publishEditsIfDueOrUpdateWarning(matchesLiveVersion, digest);
         }
         publishing.advancePendingPublishRequests();
         updateState();
@@ -345,13 +345,13 @@ final class FileSetWorker implements AutoCloseable {
     digest = null;
     matchesLiveVersion = false;
     compared = false;
-    settingsDigest = settingsDigest.withDirectoryId(tree.set().path());
+    settingsDigest = settingsDigest.withDirectoryId(tree.fileSetConfig().path());
     try {
       Manifest seen = tree.scan(depth);
       context.counters().add("scans", 1);
       context.counters().add("scan_ms", (System.nanoTime() - began) / 1_000_000);
       if (depth == ScanDepth.ALL_FILES) {
-        installer.repairStoredContents();
+        installer.verifyAndRepairInstalledVersionBlobs();
         lastFullScanManifest = context.contents().storeAndPin(name, "read", () -> seen);
         readMs = now;
       }

@@ -57,13 +57,13 @@ final class LocalEditPublisher {
    * @param matchesLiveVersion whether the directory matches the installed version
    * @param digest the directory's current digest
    */
-  void publishOrWarn(boolean matchesLiveVersion, Hash digest) {
-    FileSetVersionHistory now = context.table().historyOf(tree.set().name());
+  void publishEditsIfDueOrUpdateWarning(boolean matchesLiveVersion, Hash digest) {
+    FileSetVersionHistory now = context.table().historyOf(tree.fileSetConfig().name());
     if (matchesLiveVersion || now.current() == null || tree.liveVersion() != now.currentNumber()) {
       problem = "";
       reason = null;
       refusedDigest = null;
-    } else if (!tree.set().auto()) {
+    } else if (!tree.fileSetConfig().auto()) {
       problem = FileSetMemberState.UNPUBLISHED_PREFIX;
     } else if (!publishInProgress
         && now.inProgress() == null

@@ -109,11 +109,11 @@ final class LocalFileSets implements AutoCloseable {
   }
 
   /**
-   * Starts the threads of all file sets. {@code onMemberState} is called whenever another member
-   * reports its file set states.
+   * Starts the threads of all file sets. {@code onPeerStateReported} is called whenever another
+   * member reports its file set states.
    */
-  void start(Runnable onMemberState) {
-    peers.setUpdateListener(onMemberState);
+  void start(Runnable onPeerStateReported) {
+    peers.setUpdateListener(onPeerStateReported);
     sets.values().forEach(FileSetWorker::start);
   }
 

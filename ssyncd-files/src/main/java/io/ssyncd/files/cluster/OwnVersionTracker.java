@@ -44,7 +44,7 @@ final class OwnVersionTracker {
   record Proposal(long precedingVersion, long installedVersion, Hash manifest) {}
 
   OwnVersionTracker(LocalTree tree, FileSetStateFile stateFile, FileSetContext context) {
-    this.name = tree.set().name();
+    this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.stateFile = stateFile;
     this.context = context;
@@ -84,16 +84,16 @@ final class OwnVersionTracker {
   }
 
   /**
-   * Returns whether a version that this member proposed on top of {@code base} may have been pruned
-   * from the cluster's history.
+   * Returns whether a version that this member proposed on top of {@code baseVersion} may have been
+   * pruned from the cluster's history.
    */
-  boolean isOwnVersionPossiblyPruned(FileSetVersionHistory versions, long base) {
-    return base != 0
-        && versions.find(base) == null
+  boolean mayOwnVersionHaveBeenPrunedFromHistory(FileSetVersionHistory versions, long baseVersion) {
+    return baseVersion != 0
+        && versions.find(baseVersion) == null
         && stateFile.proposals().stream()
             .anyMatch(
                 each ->
-                    each.installedVersion() == base
+                    each.installedVersion() == baseVersion
                         && findVersionCreatedByProposal(versions, each) == null);
   }
 

@@ -67,7 +67,8 @@ final class RecentVersionProposals {
   }
 
   /** Returns whether this member proposed the version from its live directory. */
-  boolean isMadeFromLiveDirectory(FileSetVersionHistory versions, FileSetVersion version) {
+  boolean wasProposedFromLocalLiveDirectory(
+      FileSetVersionHistory versions, FileSetVersion version) {
     return wasCreatedByProposal(versions, version, ProposalSource.LIVE_DIRECTORY);
   }
 

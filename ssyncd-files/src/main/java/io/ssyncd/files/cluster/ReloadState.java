@@ -42,7 +42,7 @@ final class ReloadState {
    * Resets the reload progress that this member reports to the leader. The progress then names the
    * last version that the service reloaded successfully, as recorded on disk.
    */
-  void reset() {
+  void resetProgressToLastReloadedVersion() {
     progress = FileSetStepProgress.ofCompletedStep(stateFile.reloadedVersion());
   }
 

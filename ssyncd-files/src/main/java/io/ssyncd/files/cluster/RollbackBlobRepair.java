@@ -58,7 +58,7 @@ final class RollbackBlobRepair {
     if (installedManifestHash == null) {
       return;
     }
-    String name = tree.set().name();
+    String name = tree.fileSetConfig().name();
     try {
       contents.blobs().markForVerification(List.of(installedManifestHash));
       if (contents.blobs().has(installedManifestHash)) {

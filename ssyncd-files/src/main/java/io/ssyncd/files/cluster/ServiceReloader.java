@@ -47,7 +47,7 @@ final class ServiceReloader {
       VersionInstaller installer,
       ReloadState reloadState,
       Runnable publishState) {
-    this.name = tree.set().name();
+    this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.stateFile = stateFile;
     this.context = context;

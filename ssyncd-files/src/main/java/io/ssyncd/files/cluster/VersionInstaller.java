@@ -46,7 +46,7 @@ final class VersionInstaller {
       OwnVersionTracker ownVersions,
       ReloadState reloadState,
       Runnable publishState) {
-    this.name = tree.set().name();
+    this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.context = context;
     this.proposals = proposals;
@@ -107,7 +107,7 @@ final class VersionInstaller {
   void switchTo(FileSetVersion next, Cause cause) throws IOException {
     versionSwitch.switchTo(next, cause);
     preparation.forgetStagedVersion();
-    reloadState.reset();
+    reloadState.resetProgressToLastReloadedVersion();
   }
 
   /**

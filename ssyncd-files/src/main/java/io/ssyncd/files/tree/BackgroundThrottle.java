@@ -75,7 +75,7 @@ final class BackgroundThrottle {
    * Accounts for a write below {@code directory} and yields the CPU. While sessions are being
    * replicated, also flushes the data to disk in small portions.
    */
-  void afterWrite(Path directory, int bytes) throws IOException {
+  void throttleAfterWrite(Path directory, int bytes) throws IOException {
     if (unsyncedBytes.addAndGet(bytes + PAGE_BYTES) > MAX_UNSYNCED_BYTES) {
       unsyncedBytes.set(0);
       if (recordsActive.getAsBoolean()) {

@@ -19,10 +19,10 @@ record BlobLocation(Path file, long offset, long length) {
    * Opens the blob at a byte offset. The stream throws {@link EOFException} if the file is
    * truncated.
    */
-  InputStream open(long from) throws IOException {
+  InputStream open(long startOffset) throws IOException {
     FileChannel channel = FileChannel.open(file);
     return new InputStream() {
-      private long at = from;
+      private long at = startOffset;
 
       @Override
       public int read(byte[] to, int start, int maxBytes) throws IOException {

@@ -281,7 +281,7 @@ final class ConflictCopies {
    * size limit. Only copies that no operator has dismissed count. Such copies are never deleted to
    * make space.
    */
-  void checkCapacity() throws IOException, RefusedException {
+  void requireCopyCountAndSizeBelowLimits() throws IOException, RefusedException {
     List<DisplacedEdit> copies = records.listRecords();
     long bytes =
         copies.stream()
@@ -314,12 +314,12 @@ final class ConflictCopies {
     return found;
   }
 
-  private static boolean isVersionDirectory(Path each) {
-    return each.getFileName().toString().matches("[0-9]{1,18}");
+  private static boolean isVersionDirectory(Path path) {
+    return path.getFileName().toString().matches("[0-9]{1,18}");
   }
 
-  private static long parseVersion(Path each) {
-    return Long.parseLong(each.getFileName().toString());
+  private static long parseVersion(Path versionDirectory) {
+    return Long.parseLong(versionDirectory.getFileName().toString());
   }
 
   /**

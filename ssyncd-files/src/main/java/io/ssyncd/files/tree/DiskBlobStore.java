@@ -148,7 +148,7 @@ public final class DiskBlobStore implements BlobStore {
     private void flush() throws IOException {
       requireFreeSpace(pack.sizeBytes());
       files.add(pack.fileName(), pack::write);
-      throttle.afterWrite(directory, pack.sizeBytes());
+      throttle.throttleAfterWrite(directory, pack.sizeBytes());
       pack = new BlobPack();
     }
   }
@@ -166,7 +166,7 @@ public final class DiskBlobStore implements BlobStore {
       requireFreeSpace(read);
       digest.update(buffer, 0, read);
       FileContentIo.writeFully(to, ByteBuffer.wrap(buffer, 0, read));
-      throttle.afterWrite(directory, read);
+      throttle.throttleAfterWrite(directory, read);
     }
     if (!FileContentIo.matchesHash(digest, expected)) {
       throw new HashMismatchException(expected);

@@ -100,7 +100,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public FileSet set() {
+  public FileSet fileSetConfig() {
     return set;
   }
 
@@ -120,7 +120,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public void onChange(Runnable listener) {
+  public void setFileChangeListener(Runnable listener) {
     watch.startNotifyingOfFileChanges(listener);
   }
 
@@ -215,7 +215,7 @@ public final class DiskFileSetTree implements LocalTree {
   private PublishableTree storeAndCheckLiveDirectory(
       PublishableTree scannedTree, Manifest previousVersion, boolean force)
       throws IOException, RefusedException {
-    conflictCopies.checkCapacity();
+    conflictCopies.requireCopyCountAndSizeBelowLimits();
     if (!force) {
       FileContentCollector.rejectMassDeletion(
           excludes.keepPathsMatchingIncludePatterns(previousVersion), scannedTree.manifest());
@@ -290,7 +290,7 @@ public final class DiskFileSetTree implements LocalTree {
     installer.recordLocalEdits(live);
     if (version > liveVersion()
         && differsFromInstalledVersion(Manifest.of(live.entries.values()))) {
-      conflictCopies.checkCapacity();
+      conflictCopies.requireCopyCountAndSizeBelowLimits();
     }
     blobs.checkSpaceForStaging(set.path(), selected);
     installer.ensureMetadataDirectory();

@@ -152,7 +152,7 @@ final class EditDebouncer {
    * regardless of the {@code settle} setting. A longer wait could make the leader time out the
    * reload and roll the version back.
    */
-  boolean canReloadOrManualPublishStopWaitingFor(String path) {
+  boolean hasReloadOrManualPublishWaitedEnoughFor(String path) {
     return canPublishWithoutWaitingFor(path)
         || (holding && nanoClock.getAsLong() - holdStartNanos >= MIN_HOLD_LIMIT.toNanos());
   }

@@ -128,7 +128,7 @@ final class FileSetScanner {
       }
       if (excludes.isExcluded(path)) {
         boolean unused = named && scanResult.ignored.add(path);
-        if (excludes.isExcludedSolelyForVimTempFileName(path) && hasContent(file)) {
+        if (excludes.isExcludedSolelyForVimTempFileName(path) && existsAndIsNotEmptyFile(file)) {
           // The file is named 4913, like vim's temporary test file, but it has content and so
           // belongs to a user. It cannot be published, because members that run ssyncd 1.0.0 ignore
           // that name.
@@ -148,7 +148,7 @@ final class FileSetScanner {
   }
 
   /** Returns false for an empty regular file, and for one that no longer exists. */
-  private static boolean hasContent(Path file) throws IOException {
+  private static boolean existsAndIsNotEmptyFile(Path file) throws IOException {
     try {
       FileStat stat = FileStat.of(file);
       return stat.fileType() != FileStat.FILE || stat.size() > 0;

@@ -169,7 +169,7 @@ final class FileSetWatcher implements Closeable {
    */
   void processEventsDuringScan() {
     if (drainEvents()) {
-      markChanged();
+      recordChangeAndRestartQuietPeriod();
       scanDelay.reset();
     }
   }
@@ -308,7 +308,7 @@ final class FileSetWatcher implements Closeable {
       }
     }
     if (!keys.containsAll(next)) {
-      markChanged();
+      recordChangeAndRestartQuietPeriod();
     }
     keys.removeAll(next);
     keys.forEach(WatchKey::cancel);
@@ -323,11 +323,12 @@ final class FileSetWatcher implements Closeable {
       registeredKeys.add(
           directory.register(watchService, ENTRY_CREATE, ENTRY_DELETE, ENTRY_MODIFY));
     } catch (NoSuchFileException | NotDirectoryException e) {
-      markChanged(); // The directory to watch was deleted after the scan, so schedule another scan.
+      recordChangeAndRestartQuietPeriod(); // The directory to watch was deleted after the scan, so
+                                           // schedule another scan.
     }
   }
 
-  private void markChanged() {
+  private void recordChangeAndRestartQuietPeriod() {
     changed = true;
     changedNanos = nanoClock.getAsLong();
     debouncer.startDelayingPublication();
@@ -354,13 +355,13 @@ final class FileSetWatcher implements Closeable {
    * Called when a scan ends with a file still open for writing. Schedules another scan, because no
    * event reports that a file was closed.
    */
-  void onScanEndWithOpenFile() {
+  void scheduleRescanForFileStillBeingWritten() {
     awaitsOpenFile = true;
     scheduleRescanWithBackoff();
   }
 
   private void scheduleRescanWithBackoff() {
-    markChanged();
+    recordChangeAndRestartQuietPeriod();
     scanDelay.increase();
   }
 

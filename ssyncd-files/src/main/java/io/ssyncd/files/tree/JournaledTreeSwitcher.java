@@ -296,7 +296,7 @@ final class JournaledTreeSwitcher {
                 version);
             continue;
           }
-          staged.createEntry(entry);
+          staged.createEntryAtTemporaryPath(entry);
           conflictCopies.preserveByLink(
               tempEntry, path, Cause.ROLLED_BACK, version, installed.version());
           Files.delete(tempEntry);

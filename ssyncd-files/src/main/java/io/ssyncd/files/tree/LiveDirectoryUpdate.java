@@ -249,7 +249,7 @@ final class LiveDirectoryUpdate {
       if ((entry.mode() & ~FileStat.of(root.resolve(entry.path())).permissions()) == 0) {
         tree.setOwnerAndMode(entry.path(), entry);
       } else {
-        boolean unused = tree.restrictPermissions(entry.path(), entry);
+        boolean unused = tree.removeExtraPermissionsAndCheckForAcl(entry.path(), entry);
         directoriesGainingPermissions.add(entry);
       }
     }
@@ -271,7 +271,7 @@ final class LiveDirectoryUpdate {
   private void installNewDirectory(TreeEntry entry) throws IOException {
     List<TreeEntry> all = staged.listSubtree(entry, wanted);
     if (all.isEmpty()) {
-      staged.createEntry(entry);
+      staged.createEntryAtTemporaryPath(entry);
       tree.moveFrom(metadataTree, StagedTree.SINGLE_ENTRY_NAME, entry.path());
       return;
     }
@@ -310,7 +310,7 @@ final class LiveDirectoryUpdate {
     // two cases. Either staging skipped the file because the live file was up to date at that time,
     // or the staged file has the wrong owner or mode because a local change to them is kept.
     if (!staged.isStaged(path) || !entry.equalsIgnoringTime(sent)) {
-      staged.createEntry(entry);
+      staged.createEntryAtTemporaryPath(entry);
       source = StagedTree.SINGLE_ENTRY_NAME;
       // Read the attributes again, because the live file may have changed while the new one was
       // written.

@@ -85,16 +85,16 @@ final class NativeFiles {
     int flags = OpenFlags.O_NOFOLLOW.intValue() | OpenFlags.O_NONBLOCK.intValue();
     int fd = LIBC.open(file.toString(), flags | OpenFlags.O_CLOEXEC.intValue());
     if (fd < 0) {
-      return warnThatWritersCannotBeDetected(file);
+      return warnOnceThatWriterDetectionFailed(file);
     }
     try {
       // If a process opens the file for writing during the lease, the kernel signals this process.
       // The default SIGIO would kill the daemon, whereas SIGURG is ignored.
       if (LIBC.fcntl(fd, F_SETSIG, SIGURG) < 0) {
-        return warnThatWritersCannotBeDetected(file);
+        return warnOnceThatWriterDetectionFailed(file);
       }
       if (LIBC.fcntl(fd, F_SETLEASE, F_RDLCK) < 0) {
-        return lastErrno() == Errno.EAGAIN.intValue() || warnThatWritersCannotBeDetected(file);
+        return lastErrno() == Errno.EAGAIN.intValue() || warnOnceThatWriterDetectionFailed(file);
       }
       LIBC.fcntl(fd, F_SETLEASE, F_UNLCK);
       return false;
@@ -103,7 +103,7 @@ final class NativeFiles {
     }
   }
 
-  private static boolean warnThatWritersCannotBeDetected(Path file) {
+  private static boolean warnOnceThatWriterDetectionFailed(Path file) {
     int error = lastErrno();
     if (error != Errno.ENOENT.intValue() && !LEASE_WARNING_LOGGED.getAndSet(true)) {
       log.warn(

@@ -81,7 +81,7 @@ final class PublishableTreeBuilder {
       if (awaited.isEmpty()) {
         watch.onScanEnd(scanned != null);
       } else {
-        watch.onScanEndWithOpenFile();
+        watch.scheduleRescanForFileStillBeingWritten();
       }
     }
   }
@@ -129,7 +129,7 @@ final class PublishableTreeBuilder {
     PublishableTree snapshot =
         new PublishableTree(found, base, debouncer.recentlyDeletedPaths(found, base.manifest()));
     List<WithheldPath> awaited =
-        findOpenFilesThatDelayPublishing(found, debouncer::canReloadOrManualPublishStopWaitingFor);
+        findOpenFilesThatDelayPublishing(found, debouncer::hasReloadOrManualPublishWaitedEnoughFor);
     if (!awaited.isEmpty()) {
       throw WithheldPath.toException("", awaited);
     }
@@ -146,7 +146,7 @@ final class PublishableTreeBuilder {
       throws IOException, RefusedException {
     List<String> changed = collector.storeContentsAndListChangedPaths(root, snapshot.manifest());
     for (String path : changed) {
-      if (!debouncer.canReloadOrManualPublishStopWaitingFor(path)
+      if (!debouncer.hasReloadOrManualPublishWaitedEnoughFor(path)
           && !snapshot.isWithheldFromPublishing(path)) {
         throw FileContentCollector.changedWhileReadingException(path);
       }
@@ -192,7 +192,7 @@ final class PublishableTreeBuilder {
             edited.add(path);
           }
         });
-    return !edited.stream().allMatch(debouncer::canReloadOrManualPublishStopWaitingFor);
+    return !edited.stream().allMatch(debouncer::hasReloadOrManualPublishWaitedEnoughFor);
   }
 
   /**

@@ -157,7 +157,7 @@ final class SecureDirectoryTree implements Closeable {
    * more access than both the old and the new state. An existing ACL is kept.
    */
   void setOwnerAndMode(String path, TreeEntry directory) throws IOException {
-    boolean hasAcl = restrictPermissions(path, directory);
+    boolean hasAcl = removeExtraPermissionsAndCheckForAcl(path, directory);
     if (hasAcl) {
       owners.setOwner(attributeView(path), directory);
     } else {
@@ -170,7 +170,8 @@ final class SecureDirectoryTree implements Closeable {
    *
    * @return whether the directory has an ACL
    */
-  boolean restrictPermissions(String path, TreeEntry directory) throws IOException {
+  boolean removeExtraPermissionsAndCheckForAcl(String path, TreeEntry directory)
+      throws IOException {
     writeObserver.beforeWrite("chmod " + path);
     try (NativeFiles.Directory open = NativeFiles.openDirectory(root, path)) {
       if (PosixAcls.hasAccessAcl(open.path())) {

@@ -87,7 +87,7 @@ final class StagedTree {
     for (TreeEntry entry : next.entries()) {
       boolean differs = !entry.equalsIgnoringTime(live.entries.get(entry.path()));
       if (stageAllFiles || differs) {
-        write(entry);
+        stageEntryWithParents(entry);
         onProgress.accept(++written);
       }
       if (!differs && entry.type() != Type.DIRECTORY) {
@@ -96,7 +96,7 @@ final class StagedTree {
     }
     Files.move(tempRoot, root, StandardCopyOption.ATOMIC_MOVE);
     if (stageAllFiles) {
-      symlinkExcludedFilesForCheckCommand(live.ignored);
+      exposeExcludedFilesToCheckCommand(live.ignored);
       commandRunner.runCheckCommand(root);
       for (TreeEntry entry : next.entries()) {
         if (entry.type() != Type.DIRECTORY
@@ -186,7 +186,7 @@ final class StagedTree {
   }
 
   /** Creates an entry and its parent directories in the staging directory. */
-  private void write(TreeEntry entry) throws IOException {
+  private void stageEntryWithParents(TreeEntry entry) throws IOException {
     Path to = tempRoot.resolve(entry.path());
     String above = TreeRules.parentPath(entry.path());
     if (directories.add(above)) {
@@ -199,7 +199,7 @@ final class StagedTree {
    * Creates a single file, symbolic link or empty directory at {@link #SINGLE_ENTRY_NAME}, with the
    * entry's owner and mode.
    */
-  void createEntry(TreeEntry entry) throws IOException {
+  void createEntryAtTemporaryPath(TreeEntry entry) throws IOException {
     Files.deleteIfExists(metadataDirectory.resolve(SINGLE_ENTRY_NAME));
     createEntry(entry, metadataDirectory.resolve(SINGLE_ENTRY_NAME));
   }
@@ -230,7 +230,7 @@ final class StagedTree {
       for (int read = from.read(buffer); read >= 0; read = from.read(buffer)) {
         digest.update(buffer, 0, read);
         FileContentIo.writeFully(to, ByteBuffer.wrap(buffer, 0, read));
-        blobs.throttle.afterWrite(metadataDirectory, read);
+        blobs.throttle.throttleAfterWrite(metadataDirectory, read);
       }
     } catch (EOFException e) {
       blobs.markAllUnverified();
@@ -249,7 +249,7 @@ final class StagedTree {
    * staging directory's {@code .ssyncd} subdirectory, where the live directory is bind-mounted
    * during the check.
    */
-  private void symlinkExcludedFilesForCheckCommand(Set<String> excludedPaths) throws IOException {
+  private void exposeExcludedFilesToCheckCommand(Set<String> excludedPaths) throws IOException {
     if (excludedPaths.isEmpty()) {
       return;
     }

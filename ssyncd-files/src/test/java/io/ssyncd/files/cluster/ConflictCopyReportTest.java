@@ -58,7 +58,7 @@ class ConflictCopyReportTest {
   }
 
   @Test
-  void maximumSizeConflictReportsFitIntoOneMemberStateResponse() throws Exception {
+  void largestConflictReportsStayWithinMessageSizeLimit() throws Exception {
     for (int length : new int[] {1, 60, 1_024}) {
       SortedMap<String, FileSetMemberState> all =
           states(FileSet.MAX_SETS, report("x".repeat(length), 500));
@@ -69,7 +69,7 @@ class ConflictCopyReportTest {
   }
 
   @Test
-  void reportOfLostChmodOrDeletionMentionsNoConflictCopy() {
+  void describesUndoneChmodOrDeletionWithoutNamingABackupFile() {
     DisplacedEdit.Cause cause = DisplacedEdit.Cause.ROLLED_BACK;
     List<DisplacedEdit> undone =
         List.of(

@@ -264,7 +264,7 @@ final class FakeHost {
     }
 
     @Override
-    public FileSet set() {
+    public FileSet fileSetConfig() {
       return set;
     }
 
@@ -299,7 +299,7 @@ final class FakeHost {
     public void throttleWhile(BooleanSupplier traffic) {}
 
     @Override
-    public void onChange(Runnable listener) {}
+    public void setFileChangeListener(Runnable listener) {}
 
     @Override
     public boolean receivesFileChangeEvents() {

@@ -40,7 +40,7 @@ class FileSelectionGuardTest {
   }
 
   @Test
-  void publishesAfterRestartUsingStoredFilePatternsOfOfflineMember() throws Exception {
+  void restartedLeaderPublishesFilesWhileAnotherMemberIsOffline() throws Exception {
     try (FilesCluster cluster = new FilesCluster(dir, false, "a", "b", "w")) {
       cluster.only = List.of("index");
       cluster.start();

@@ -162,7 +162,7 @@ class FileSetRolloutPlannerTest {
   }
 
   @Test
-  void memberUnreachableDuringValidationCannotRejectVersionLater() {
+  void lateRejectionByLaggingMemberDoesNotRollBackVersion() {
     FileSetVersionHistory live = versions(State.LIVE, false);
     setReloadProgress("lb1", FileSetStepProgress.ofCompletedStep(VERSION));
     setStagingProgress("lb2", FileSetStepProgress.State.WORKING, "");

@@ -30,7 +30,7 @@ class FileSetSettingsDigestTest {
    * {@code exclude} differs from another member's.
    */
   @Test
-  void onlyPatternsChangeExcludeHashSoOlderReleasesDetectMismatch() {
+  void settingsHashChangesWhenIncludePatternsAreSet() {
     List<String> none = List.of();
     List<String> exclude = List.of("*.state");
     Path path = Path.of("/srv/web");

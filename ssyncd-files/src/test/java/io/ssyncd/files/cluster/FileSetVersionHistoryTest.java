@@ -105,7 +105,7 @@ class FileSetVersionHistoryTest {
   }
 
   @Test
-  void droppedVersionsDoNotEvictRestorableVersions() {
+  void rejectedVersionsDoNotPushSuccessfulOnesOutOfHistory() {
     List<Long> proven = new ArrayList<>();
     for (String tree : List.of("a", "b", "c")) {
       proven.add(publishSuccessfulVersion(tree));

@@ -60,7 +60,7 @@ class FileSetsTest {
   }
 
   @Test
-  void localEditsAndWithheldFilesDoNotCountAsApplyFailure() throws Exception {
+  void unpublishedLocalFilesDoNotMarkMemberAsBlocked() throws Exception {
     startCluster(false, "a", "b", "w");
     long next = cluster.editAndPublish("a", "index", "hello").number() + 1;
     awaitReadiness("b", "");
@@ -150,7 +150,7 @@ class FileSetsTest {
         () ->
             cluster.sets("c").status().get(0).members().stream()
                 .allMatch(FileSetStatus.MemberCopyStatus::equal));
-    assertThat(cluster.sets("c").verify(SET))
+    assertThat(cluster.sets("c").rescanOnReachableMembers(SET))
         .succeedsWithin(AWAIT_TIMEOUT)
         .satisfies(
             status ->
@@ -287,7 +287,7 @@ class FileSetsTest {
   }
 
   @Test
-  void memberWithNewDataDirectoryReloadsOnceAndReportsInSync() throws Exception {
+  void memberReloadsServiceOnceAfterLosingItsStateDirectory() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -401,11 +401,11 @@ class FileSetsTest {
 
   @Test
   @Tag("long")
-  void prunesOldBlobsAndKeepsRejectedVersionOnlyOnPublishingMember() throws Exception {
+  void deletesStoredContentOfOldVersions() throws Exception {
     startCluster(false, "a", "b");
     cluster.editAndPublish("a", "key", "secret");
     cluster.awaitConvergence(List.of("a", "b"));
-    assertThat(cluster.sets("a").verify(SET)).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(cluster.sets("a").rescanOnReachableMembers(SET)).succeedsWithin(AWAIT_TIMEOUT);
     for (int i = 0; i <= cluster.fileSetWithExcludes().keep(); i++) {
       cluster.editAndPublish("b", "key", "next " + i);
       cluster.awaitConvergence(List.of("a", "b"));
@@ -470,7 +470,7 @@ class FileSetsTest {
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("b").setScanFailure("out links to /etc");
-    assertThat(cluster.sets("a").verify(SET)).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(cluster.sets("a").rescanOnReachableMembers(SET)).succeedsWithin(AWAIT_TIMEOUT);
     assertThat(copyStatusOf("b").equal()).isFalse();
     assertThat(copyStatusOf("b").text()).contains("out links to /etc");
     awaitReadiness("b", "cannot be read");
@@ -504,7 +504,7 @@ class FileSetsTest {
   }
 
   @Test
-  void fileSetIsPublishedWhileNewLeaderIsBlockedWritingSessionsToPound() throws Exception {
+  void publishingFilesDoesNotWaitForSessionRestore() throws Exception {
     CountDownLatch taken = new CountDownLatch(1);
     cluster = new FilesCluster(directory, false, "a", "b", "c");
     cluster.nodes.hosts.get("a").prepare(TestCluster.F1).gate = taken;
@@ -583,7 +583,7 @@ class FileSetsTest {
    * new version.
    */
   @Test
-  void memberInstallsPeersVersionWhenItEqualsOwnEarlierDryRun() throws Exception {
+  void earlierDryRunDoesNotPreventInstallingSameFilesFromPeer() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "one");
     cluster.awaitConvergence(List.of("a", "b", "c"));

@@ -99,7 +99,7 @@ class MergingTest {
   }
 
   @Test
-  void conflictWarningCanBeDismissedClusterWideFromAWitnessMember() throws Exception {
+  void witnessCanDismissConflictWarningOfAnotherMember() throws Exception {
     startCluster(false);
     createConflictOnMemberB();
     awaitThat(
@@ -122,7 +122,7 @@ class MergingTest {
   }
 
   @Test
-  void conflictWarningPersistsWhileMemberWithCopyIsDown() throws Exception {
+  void conflictWarningCannotBeDismissedWhileAffectedMemberIsDown() throws Exception {
     startCluster(false);
     createConflictOnMemberB();
     cluster.kill("b");
@@ -137,7 +137,7 @@ class MergingTest {
   }
 
   @Test
-  void offlineMembersEditIsNoConflictWhenItEqualsAMissedVersion() throws Exception {
+  void clearsConflictWhenPeerAlreadyPublishedTheSameEdit() throws Exception {
     startCluster(false);
     cluster.kill("b");
     cluster.host("b").edit("index", "step 1");
@@ -175,7 +175,7 @@ class MergingTest {
   }
 
   @Test
-  void localEditsThatBreakReloadAreMovedToConflictCopies() throws Exception {
+  void localEditIsMovedAsideWhenItBreaksServiceReload() throws Exception {
     startCluster(false);
     cluster.host("b").edit("draft", "crash b");
     assertThat(cluster.editAndPublish("a", "index", "second").state()).isEqualTo(State.BACK);

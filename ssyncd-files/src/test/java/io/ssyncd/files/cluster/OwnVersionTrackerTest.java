@@ -58,7 +58,7 @@ class OwnVersionTrackerTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void fileRevertedWhilePublisherWasDownIsKeptAsLocalEdit(boolean anotherVersionFollows)
+  void keepsLocalEditMadeWhilePublishingMemberWasDown(boolean anotherVersionFollows)
       throws Exception {
     proposeOnBAndCrash("second", State.PROVEN);
     cluster.host("b").edit("index", "first");
@@ -72,7 +72,7 @@ class OwnVersionTrackerTest {
   }
 
   @Test
-  void savesRolledBackContentEvenIfPublisherEditedFileAgain() throws Exception {
+  void memberSavesCopyOfItsRolledBackEditAfterRestart() throws Exception {
     proposeOnBAndCrash("crash c", State.BACK);
     cluster.host("b").edit("index", "later");
     cluster.restart("b");

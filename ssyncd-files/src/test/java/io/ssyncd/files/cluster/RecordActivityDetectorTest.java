@@ -11,8 +11,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class RecordActivityDetectorTest {
   @Test
-  void detectsSessionChangesForOneSecondAndIgnoresFileSetVersions(@TempDir Path directory)
-      throws Exception {
+  void reportsActivityForOneSecondAfterSessionChange(@TempDir Path directory) throws Exception {
     try (FilesCluster cluster = new FilesCluster(directory, false, "a").start()) {
       AtomicLong nanos = new AtomicLong();
       RecordActivityDetector traffic =

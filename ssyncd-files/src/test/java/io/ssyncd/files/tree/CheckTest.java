@@ -53,7 +53,7 @@ class CheckTest {
   }
 
   @Test
-  void filesWrittenByCheckIntoNewDirectoryDoNotGoLive() throws Exception {
+  void filesWrittenByCheckCommandAreNotInstalled() throws Exception {
     Manifest next = one.write("new/a", "1").write("new/deep/b", "1").write("more/c", "1").collect();
     setCheckScript("cd \"$1\"; echo 1 >new/deep/cache; echo 22 >more/c; chmod 777 more");
     two.applyVersion(7, next, one);
@@ -62,7 +62,7 @@ class CheckTest {
   }
 
   @Test
-  void checkCommandSeesNewVersionAndExcludedFilesAtLivePath() throws Exception {
+  void checkCommandSeesNewVersionTogetherWithLocalOnlyFiles() throws Exception {
     one.write("a.cfg", "old").write("b.cfg", "same").write("gone", "1").write("certs/c", "1");
     two.applyVersion(7, one.collect(), one);
     two.write("local", "mine").write("certs/x.sock", "mine");
@@ -145,7 +145,7 @@ class CheckTest {
   }
 
   @Test
-  void checkCommandSeesImportedDirectoryAtTheLivePath() throws Exception {
+  void checkCommandValidatesFilesPublishedFromAnotherDirectory() throws Exception {
     Path from = Files.createDirectory(dir.resolve("from"));
     Files.writeString(from.resolve("a.cfg"), "new");
     two.write("a.cfg", "old");

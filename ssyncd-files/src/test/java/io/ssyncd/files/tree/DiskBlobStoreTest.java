@@ -153,7 +153,7 @@ class DiskBlobStoreTest {
   }
 
   @Test
-  void firstPruneKeepsBlobWrittenByAnotherStoreInstance() throws Exception {
+  void blobWrittenByAnotherInstanceSurvivesOneCleanup() throws Exception {
     assertThat(blobs.has(HASH)).isFalse();
     new DiskBlobStore(dir.resolve("blobs"), 0).put(HASH, new ByteArrayInputStream(KEY));
     blobs.retainOnly(List.of());

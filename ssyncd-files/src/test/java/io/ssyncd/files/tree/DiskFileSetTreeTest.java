@@ -155,7 +155,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void directoryDeletedByPeerStaysUnpublishedWhenItHoldsOnlyExcludedFiles() throws Exception {
+  void excludedFilesSurviveWhenPeerDeletesTheirDirectory() throws Exception {
     one.write("run/a.cfg", "1").write("b", "1");
     two.applyVersion(7, one.collect(), one);
     two.write("run/x.sock", "").write("local", "this host's");
@@ -327,7 +327,7 @@ class DiskFileSetTreeTest {
 
   /** The leader extends a member's staging timeout for as long as the member reports progress. */
   @Test
-  void stagingIsThrottledDuringSessionReplicationAndReportsProgress() throws Exception {
+  void stagingFilesIsThrottledAndReportsProgress() throws Exception {
     Manifest next = one.write("a", "1".repeat(3 << 20)).write("b", "2").collect();
     two.fetch(next, one);
     AtomicInteger throttleChecks = new AtomicInteger();

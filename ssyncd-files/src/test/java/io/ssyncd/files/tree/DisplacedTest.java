@@ -87,7 +87,7 @@ class DisplacedTest {
   }
 
   @Test
-  void deletesConflictCopyOnlyWhenNewerVersionHasItsContent() throws Exception {
+  void deletesConflictCopyOnceItsContentIsPublished() throws Exception {
     applyConflictingVersion(8, "mine");
     Manifest withIt = one.write("a", "mine").collect();
     two.tree().deleteConflictCopiesContainedIn(6, withIt);
@@ -145,7 +145,7 @@ class DisplacedTest {
   }
 
   @Test
-  void onlyDismissedCopiesArePruned() throws Exception {
+  void prunesConflictCopiesOnlyAfterOperatorDismissesThem() throws Exception {
     for (int version = 8; version < 13; version++) {
       applyConflictingVersion(version, "mine " + version);
     }
@@ -156,7 +156,7 @@ class DisplacedTest {
   }
 
   @Test
-  void rejectsOnlyConflictingVersionsWhenConflictCopyStorageIsFull() throws Exception {
+  void rejectsConflictingVersionWhenConflictStorageIsFull() throws Exception {
     applyConflictingVersion(8, "mine");
     try (RandomAccessFile copy =
         new RandomAccessFile(two.etc.resolve(".ssyncd/aside/8/a").toFile(), "rw")) {
@@ -180,7 +180,7 @@ class DisplacedTest {
   }
 
   @Test
-  void rollbackSavesPublishersChangesAsConflictCopiesAndKeepsUnrelatedEdits() throws Exception {
+  void rollbackSavesUndoneEditsAndKeepsUnrelatedOnes() throws Exception {
     two.tree().markPublished(8, two.write("a", "bad").write("new", "bad").collect());
     two.write("b", "pending");
     two.tree().stage(7, first);
@@ -192,7 +192,7 @@ class DisplacedTest {
   }
 
   @Test
-  void incomingVersionMatchingEarlierLocalEditIsNotAConflict() throws Exception {
+  void keepsLatestLocalEditWhenPeerPublishesAnEarlierOne() throws Exception {
     two.write("a", "step 1").tree().recordEditHistory();
     two.write("a", "step 2");
     two.applyVersion(8, one.write("a", "step 1").collect(), one);
@@ -211,7 +211,7 @@ class DisplacedTest {
   }
 
   @Test
-  void pathCreatedOnTwoMembersGetsTheNarrowerMode() throws Exception {
+  void pathCreatedOnTwoMembersGetsStricterPermissions() throws Exception {
     Files.setAttribute(two.write("keys/mine", "1").etc.resolve("keys"), "unix:mode", 0700);
     Files.setAttribute(one.write("keys/theirs", "1").etc.resolve("keys"), "unix:mode", 0755);
     Files.setAttribute(two.write("same", "1").etc.resolve("same"), "unix:mode", 0604);
@@ -260,7 +260,7 @@ class DisplacedTest {
   }
 
   @Test
-  void savingConflictCopyNeverWritesThroughPreviouslySavedSymlink() throws Exception {
+  void savingConflictCopyDoesNotFollowSymlinks() throws Exception {
     Path outside = Files.createDirectory(dir.resolve("outside"));
     two.link("d", outside.toString()).tree().installVersion(7, first, Cause.LAST_KNOWN, false);
     two.write("d/x", "mine").tree().installVersion(7, first, Cause.LAST_KNOWN, false);
@@ -328,7 +328,7 @@ class DisplacedTest {
   }
 
   @Test
-  void writesConflictCopyIndexOnceWhenManySymlinksAreReplaced() throws Exception {
+  void savingManyConflictCopiesWritesIndexFileOnce() throws Exception {
     for (int link = 0; link < 20; link++) {
       two.link("link-" + link, "/outside");
     }

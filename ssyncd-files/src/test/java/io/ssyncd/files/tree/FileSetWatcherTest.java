@@ -114,7 +114,7 @@ class FileSetWatcherTest {
   }
 
   @Test
-  void publishingStillWaitsForQuietPeriodAfterPeriodicScan() throws Exception {
+  void periodicScanDoesNotCauseEarlyPublishing() throws Exception {
     advanceClock(Duration.ofSeconds(60).minus(SETTLE.dividedBy(2)));
     assertThat(watch.isReadyToPublish()).isTrue();
     Files.createFile(dir.resolve("a"));

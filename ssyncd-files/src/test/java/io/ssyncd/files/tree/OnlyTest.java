@@ -40,7 +40,7 @@ class OnlyTest {
   }
 
   @Test
-  void scanReadsOnlyPathsMatchingTheOnlySetting() throws Exception {
+  void scanReadsOnlyFilesMatchingIncludePatterns() throws Exception {
     two.write("a.cfg", "1").write("x.map", "1").write("certs/deep/k", "1").write("certs/local", "");
     two.write("b.cfg", "1").write("other/a.cfg", "1").link("out", "/etc/passwd");
     try (RandomAccessFile large =
@@ -58,7 +58,7 @@ class OnlyTest {
    * release 1.0.0.
    */
   @Test
-  void installingVersionLeavesPathsOutsideTheOnlySettingUnchanged() throws Exception {
+  void installLeavesFilesOutsideIncludePatternsUnchanged() throws Exception {
     two.write("b.cfg", "mine").write("c.cfg", "same").write("other/x", "mine");
     one.write("a.cfg", "1").write("b.cfg", "theirs").write("c.cfg", "same").write("other", "file");
     Manifest unrestricted = one.write("new", "theirs").collect();
@@ -75,7 +75,7 @@ class OnlyTest {
   }
 
   @Test
-  void checkCommandSeesFilesOutsideTheOnlySetting() throws Exception {
+  void checkCommandSeesFilesOutsideIncludePatterns() throws Exception {
     assumeTrue(
         ExternalCommand.run(List.of("unshare", "--mount", "true")).exit() == 0, "root mounts");
     two.check.addAll(

@@ -76,7 +76,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void doesNotPublishFileWhoseAclMaskWouldBecomeGroupPermission() throws Exception {
+  void doesNotPublishFileThatHasAnAcl() throws Exception {
     Path key = one.write("a.cfg", "1").write("shop.key", "secret").etc.resolve("shop.key");
     setAcl(key, 0600, 4);
     assertThat(FileStat.of(key).permissions()).isEqualTo(0640);

@@ -38,7 +38,7 @@ class SwitchCrashTest {
   }
 
   @Test
-  void recoveryFinishesVersionInstallAfterCrashAtSelectedSteps() throws Exception {
+  void interruptedVersionInstallCompletesAfterRestart() throws Exception {
     for (int step : new int[] {3, 12, 20}) {
       crashAtStepAndVerifyRecovery(step);
     }

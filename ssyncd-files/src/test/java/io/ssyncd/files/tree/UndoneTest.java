@@ -124,7 +124,7 @@ class UndoneTest {
   }
 
   @Test
-  void reportsLocalChmodOverriddenByPeersChmod() throws Exception {
+  void reportsConflictWhenTwoMembersChmodTheSameFile() throws Exception {
     chmod(one, "a", 0640);
     chmod(two, "a", 0755);
     two.applyVersion(8, one.collect(), one);
@@ -149,14 +149,14 @@ class UndoneTest {
   }
 
   @Test
-  void reportsDeletionOverwrittenByInstallOfFirstVersion() throws Exception {
+  void reportsLocalDeletionUndoneByInitialInstall() throws Exception {
     Files.delete(one.etc.resolve("a"));
     one.open(DiskWriteObserver.NONE).installVersion(7, first, Cause.CONFLICT, true);
     assertThat(one.tree().displacedEdits()).extracting(DisplacedEdit::path).containsExactly("a");
   }
 
   @Test
-  void rollbackSavesPublishedContentEvenIfFileWasEditedAgain() throws Exception {
+  void rollbackSavesBothPublishedEditAndLaterLocalEdit() throws Exception {
     Manifest edited = two.write("a", "shared").write("b", "kept").collect();
     two.tree().markPublished(8, edited);
     two.write("a", "later");
@@ -169,8 +169,8 @@ class UndoneTest {
 
   @ParameterizedTest
   @CsvSource({"rename,a,late", "delete,b,late", "rename,a,"})
-  void writeJustBeforeFileIsReplacedSurvivesCrashDuringInstall(
-      String step, String path, String text) throws Exception {
+  void concurrentLocalWriteSurvivesCrashDuringInstall(String step, String path, String text)
+      throws Exception {
     Files.delete(one.etc.resolve("b"));
     Manifest next = one.write("a", "2").collect();
     two.open(

@@ -230,7 +230,7 @@ class WithholdingTest {
   }
 
   @Test
-  void reloadWaitForOpenFileIsLimitedEvenWithLongQuietPeriod() throws Exception {
+  void reloadStopsWaitingForOpenFileAfterMaxDelay() throws Exception {
     tree.close();
     host.settle = Duration.ofMinutes(10);
     host.check.add("/bin/true");
@@ -281,7 +281,7 @@ class WithholdingTest {
   }
 
   @Test
-  void reportsNonEmptyFileAsUnreplicableWhenItHasVimTempFileName() throws Exception {
+  void reportsRealFileSkippedBecauseItIsNamedLikeVimTempFile() throws Exception {
     runShell("mkdir -p 4913 ids vim; echo key > 4913/key; echo id > ids/4913; touch vim/4913");
 
     Manifest next = tree.scan(ScanDepth.CHANGED_FILES);

@@ -89,7 +89,7 @@ final class PoundSessionHashTable {
    * existed.
    */
   boolean put(SessionEntry entry) {
-    if (loadFactor() >= SPLIT_LOAD) {
+    if (scaledEntriesPerBucket() >= SPLIT_LOAD) {
       grow();
     }
     int bucket = bucketOf(entry.hash);
@@ -124,7 +124,7 @@ final class PoundSessionHashTable {
           before.next = e.next;
         }
         size--;
-        if (inUse > MIN_BUCKETS && loadFactor() <= mergeLoad) {
+        if (inUse > MIN_BUCKETS && scaledEntriesPerBucket() <= mergeLoad) {
           shrink();
         }
         return e;
@@ -160,7 +160,7 @@ final class PoundSessionHashTable {
     }
   }
 
-  private long loadFactor() {
+  private long scaledEntriesPerBucket() {
     return (long) size * LOAD_UNIT / inUse;
   }
 

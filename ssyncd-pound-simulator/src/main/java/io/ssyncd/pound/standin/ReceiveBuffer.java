@@ -82,7 +82,7 @@ final class ReceiveBuffer {
   /** Returns the next request, or null if more bytes must arrive first. */
   @Nullable Request next() throws PoundCrashException {
     int available = end - start;
-    if (available == 0 || available < declaredLength()) {
+    if (available == 0 || available < readFrameLengthField()) {
       return null;
     }
     FrameFieldReader in = new FrameFieldReader(start + ACTION_OFFSET);
@@ -98,7 +98,7 @@ final class ReceiveBuffer {
               + " bytes of a frame, but only "
               + available
               + " had arrived (declared length "
-              + declaredLength()
+              + readFrameLengthField()
               + ")");
     }
     start += used;
@@ -118,7 +118,7 @@ final class ReceiveBuffer {
   }
 
   /** Returns the frame's length field, computed from signed bytes as Pound does. */
-  private int declaredLength() {
+  private int readFrameLengthField() {
     return signedByteAt(start + LENGTH_OFFSET) | (signedByteAt(start + LENGTH_OFFSET + 1) << 8);
   }
 
@@ -151,7 +151,7 @@ final class ReceiveBuffer {
       byte[] content = withContent ? readLengthPrefixed() : null;
       long lastAccess = withContent ? readLittleEndian(8) : 0;
       byte[] text =
-          key.length == 0 ? null : readAsCString(key, content == null ? 0 : content.length);
+          key.length == 0 ? null : simulateCStringRead(key, content == null ? 0 : content.length);
       return new Request(
           action,
           listener,
@@ -179,7 +179,7 @@ final class ReceiveBuffer {
     }
   }
 
-  private static byte[] readAsCString(byte[] field, int backendAddressLength) {
+  private static byte[] simulateCStringRead(byte[] field, int backendAddressLength) {
     byte[] text = ServiceTable.truncateAtFirstNul(field);
     boolean ended = text.length < field.length;
     return ended || !exactlyFillsMallocBlock(field.length)

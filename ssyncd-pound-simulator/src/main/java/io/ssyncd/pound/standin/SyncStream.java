@@ -117,13 +117,19 @@ final class SyncStream implements SimulatorEventSender {
       if (to == null || disabledBySendFailure) {
         return;
       }
-      encode(action, listener, service, backend, key, content, access);
+      encodeEventFrame(action, listener, service, backend, key, content, access);
       sendEncodedFrame(to);
     }
   }
 
-  private void encode(
-      int action, int listener, int service, int backend, byte[] key, String content, long access) {
+  private void encodeEventFrame(
+      int action,
+      int listener,
+      int service,
+      int backend,
+      byte[] key,
+      String content,
+      long lastAccess) {
     frame.clear();
     frame.put((byte) 0xef).put((byte) 0xab).put((byte) 6);
     // Pound always sends 5 in the length field, regardless of the frame's size.
@@ -133,7 +139,7 @@ final class SyncStream implements SimulatorEventSender {
     putLengthPrefixed(key);
     if (action != DELETE) {
       putLengthPrefixed(content.getBytes(StandardCharsets.ISO_8859_1));
-      frame.putLong(access & 0xffff_ffffL);
+      frame.putLong(lastAccess & 0xffff_ffffL);
     }
     frame.flip();
   }

@@ -199,7 +199,7 @@ class PoundSimulatorTest {
   }
 
   @Test
-  void globalServiceEventsUseListenerZeroAndAreOmittedFromDump() throws IOException {
+  void sessionsOfGlobalServiceAreStreamedButNotDumped() throws IOException {
     Farm farm =
         new Farm(
             "f1",
@@ -232,7 +232,7 @@ class PoundSimulatorTest {
   }
 
   @Test
-  void emergencyBackendSessionsReportBackendIndexZeroAndEmergencyAddress() throws IOException {
+  void sessionOnEmergencyBackendHasBackendIndexZero() throws IOException {
     Farm.Service service =
         new Farm.Service(
             "s",

@@ -70,7 +70,7 @@ class ReceiveBufferTest {
   }
 
   @Test
-  void reassemblesSplitFrameWhenItsSmallLengthFieldIsCorrect() throws PoundCrashException {
+  void reassemblesFrameThatArrivesInTwoParts() throws PoundCrashException {
     assertThat(appendAndParse(Arrays.copyOf(WRITE, 30))).isEmpty();
 
     assertThat(appendAndParse(Arrays.copyOfRange(WRITE, 30, WRITE.length))).hasSize(1);
@@ -88,7 +88,7 @@ class ReceiveBufferTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0x80, 0xab, 0xff})
-  void crashesOnPartialFrameWithHighBitInLength(int low) {
+  void crashesOnPartialFrameWhenLengthByteExceeds127(int low) {
     assertThatThrownBy(() -> appendAndParse(Arrays.copyOf(withByte(WRITE, 3, low), 30)))
         .isInstanceOf(PoundCrashException.class);
     assertThatThrownBy(

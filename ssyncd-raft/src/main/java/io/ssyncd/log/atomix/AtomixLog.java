@@ -56,7 +56,7 @@ public final class AtomixLog implements ReplicatedLog {
   private final LogConfig config;
   private final AtomixTuning tuning;
   private final PartitionFilter partitionFilter;
-  private final LogSyncer.@Nullable Disk disk;
+  private final LogSyncer.@Nullable FsyncTarget disk;
   private final AtomicBoolean startCalled = new AtomicBoolean();
   private volatile @Nullable LocalRaftMember localMember;
   private volatile byte[] statusMessage = new byte[0];
@@ -78,14 +78,14 @@ public final class AtomixLog implements ReplicatedLog {
       LogConfig config,
       AtomixTuning tuning,
       PartitionFilter partitionFilter,
-      LogSyncer.@Nullable Disk disk) {
+      LogSyncer.@Nullable FsyncTarget disk) {
     this.config = config;
     this.tuning = tuning;
     this.partitionFilter = partitionFilter;
     this.disk = disk;
   }
 
-  private static LogSyncer.@Nullable Disk createFsyncTargetIfEnabled(LogConfig config) {
+  private static LogSyncer.@Nullable FsyncTarget createFsyncTargetIfEnabled(LogConfig config) {
     return config.durability() == Durability.FSYNC
         ? new SegmentFileSyncer(config.directory(), LogFiles.PREFIX)
         : null;
@@ -234,14 +234,14 @@ public final class AtomixLog implements ReplicatedLog {
   }
 
   private CompletableFuture<Void> changeMembership(
-      Supplier<MemberListChange> change,
+      Supplier<MemberListChange> changeFactory,
       BiFunction<LocalRaftMember, MemberListChange, CompletableFuture<Void>> submit) {
     LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
       return failBecauseNotRunning();
     }
     try {
-      byte[] checked = change.get().encode();
+      byte[] checked = changeFactory.get().encode();
       return submit.apply(member, MemberListChange.decode(checked));
     } catch (IllegalArgumentException e) {
       return CompletableFuture.failedFuture(e);
@@ -258,7 +258,7 @@ public final class AtomixLog implements ReplicatedLog {
   @Override
   public @Nullable String outside() {
     LocalRaftMember member = localMember;
-    return member == null || member.isStopped() ? null : member.nonMemberReason();
+    return member == null || member.isStopped() ? null : member.describeWhyNotInCluster();
   }
 
   @Override

@@ -134,7 +134,7 @@ final class ClusterBootstrap {
         responses.remove(respondingMember);
       } else {
         responses.put(respondingMember, ClusterInfo.decode(bytes));
-        formOrJoinCluster();
+        joinClusterOrFormIfQuorumResponded();
       }
     } catch (IllegalArgumentException e) {
       log.warn("Ignoring an invalid response from {}: {}.", respondingMember, e.getMessage());
@@ -143,7 +143,7 @@ final class ClusterBootstrap {
     }
   }
 
-  private void formOrJoinCluster() {
+  private void joinClusterOrFormIfQuorumResponded() {
     ClusterInfo newestInfo =
         responses.values().stream()
             .filter(ClusterInfo::formed)
@@ -202,6 +202,7 @@ final class ClusterBootstrap {
     waitReason = null;
     raftServer
         .clusterJoiner()
-        .join(clusterInfo == null ? null : clusterInfo.configuration(), catchUpTarget, term);
+        .joinOrFormCluster(
+            clusterInfo == null ? null : clusterInfo.configuration(), catchUpTarget, term);
   }
 }

@@ -107,12 +107,12 @@ final class EmbeddedRaftServer {
    */
   record Dependencies(
       Transport transport,
-      StateMachineServiceType type,
-      LocalRaftRequestHandlers local,
+      StateMachineServiceType serviceType,
+      LocalRaftRequestHandlers localRequestHandlers,
       Membership membership,
       LastContactTracker lastContact,
-      VoteAndAckFiles ledgers,
-      GuardedLogWriter.LogWriteComponents guards,
+      VoteAndAckFiles voteAndAckFiles,
+      GuardedLogWriter.LogWriteComponents logWriteComponents,
       Predicate<String> isReachable,
       Function<PendingOperation, CompletableFuture<ProposalResponse.Success>> submitOperation,
       Consumer<RaftRoleLeaderAndTerm> onViewChanged) {}
@@ -127,8 +127,8 @@ final class EmbeddedRaftServer {
     name = config.member();
     Membership membership = dependencies.membership();
     onViewChanged = dependencies.onViewChanged();
-    ledgers = dependencies.ledgers();
-    guards = dependencies.guards();
+    ledgers = dependencies.voteAndAckFiles();
+    guards = dependencies.logWriteComponents();
     LostLogGuard lostLog = new LostLogGuard(config);
     GuardedProtocol protocol =
         new GuardedProtocol(
@@ -138,9 +138,9 @@ final class EmbeddedRaftServer {
                 new RaftMessaging(
                     dependencies.transport(),
                     RequestTimeout.forElectionTimeout(config.electionTimeout()))),
-            dependencies.local(),
+            dependencies.localRequestHandlers(),
             dependencies.lastContact(),
-            dependencies.guards().syncer());
+            dependencies.logWriteComponents().syncer());
     context =
         new ServerContext(
             config.member(),
@@ -148,11 +148,11 @@ final class EmbeddedRaftServer {
             membership,
             protocol,
             files.buildStorage(tuning.segmentBytes()),
-            dependencies.type(),
+            dependencies.serviceType(),
             ThreadModel.SHARED_THREAD_POOL.factory(
                 "raft-service-" + config.member() + "-%d", SERVICE_THREADS, log),
-            dependencies.ledgers().votes(),
-            dependencies.guards());
+            dependencies.voteAndAckFiles().votes(),
+            dependencies.logWriteComponents());
     // Make the log directory private to its owner, because Atomix creates world-readable files.
     // OwnFiles.close only changes permissions; it closes no file.
     OwnFiles.close(config.directory());
@@ -187,7 +187,7 @@ final class EmbeddedRaftServer {
             config,
             context,
             membership,
-            dependencies.local(),
+            dependencies.localRequestHandlers(),
             dependencies.lastContact(),
             dependencies.submitOperation());
     changeValidator =
@@ -195,7 +195,7 @@ final class EmbeddedRaftServer {
     snapshots =
         new SnapshotTaker(
             context,
-            dependencies.type().stateMachineAdapter(),
+            dependencies.serviceType().stateMachineAdapter(),
             files,
             tuning.compactBytes(),
             guards.fatalErrorHandler());
@@ -234,7 +234,7 @@ final class EmbeddedRaftServer {
             .add(
                 "advance the leader's log reader",
                 () -> IdleLogReaderAdvancer.advanceTowardsLogEnd(context))
-            .add("take snapshots", snapshots::finalizeOrStartSnapshotIfDue)
+            .add("take snapshots", snapshots::finishPendingSnapshotOrStartIfDue)
             .add("apply membership changes", reconfiguration::startNextStepIfIdleLeader)
             .add("record acknowledged entries", this::storeAcknowledgedIndexIfFsyncDisabled);
   }
@@ -316,7 +316,7 @@ final class EmbeddedRaftServer {
 
   private void refreshRoleLeaderAndTerm() {
     lastProgressNanos = System.nanoTime();
-    RaftRoleLeaderAndTerm now = stateReader.readView();
+    RaftRoleLeaderAndTerm now = stateReader.readRoleLeaderAndTerm();
     if (!now.equals(view)) {
       view = now;
       onViewChanged.accept(now);

@@ -107,7 +107,7 @@ final class LocalRaftMember {
       LogConfig config,
       AtomixTuning tuning,
       Transport transport,
-      LogSyncer.@Nullable Disk disk,
+      LogSyncer.@Nullable FsyncTarget disk,
       VoteAndAckFiles ledgers,
       LogEndTracker logEnd,
       StateMachine machine,
@@ -208,7 +208,7 @@ final class LocalRaftMember {
    * Sends a membership change to the leader. Fails if the local member is not part of the cluster.
    */
   CompletableFuture<Void> changeMembership(MemberListChange change, boolean force) {
-    String nonMemberReason = nonMemberReason();
+    String nonMemberReason = describeWhyNotInCluster();
     return nonMemberReason == null
         ? changeClient.requestChange(change, force)
         : CompletableFuture.failedFuture(new LogUnavailableException(nonMemberReason));
@@ -257,7 +257,7 @@ final class LocalRaftMember {
    * Returns why the local member is not part of its cluster, or null if no reason is known. See
    * {@link ReplicatedLog#outside}.
    */
-  @Nullable String nonMemberReason() {
+  @Nullable String describeWhyNotInCluster() {
     String self = config.member();
     if (!membership.includesLocalMember()) {
       return self
@@ -293,7 +293,7 @@ final class LocalRaftMember {
     lastView = view;
     proposals.onLeaderChanged();
     leaderChangeLogger.logIfLeaderChanged(view);
-    listenerNotifier.onViewChanged(view);
+    listenerNotifier.onRoleLeaderOrTermChanged(view);
   }
 
   /**

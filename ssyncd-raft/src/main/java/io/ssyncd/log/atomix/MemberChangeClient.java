@@ -83,7 +83,7 @@ final class MemberChangeClient {
     if (pending.outcomeUnknown().get()
         && pending.change() instanceof MemberListChange.Remove remove
         && remove.name().equals(config.member())
-        && member.nonMemberReason() != null) {
+        && member.describeWhyNotInCluster() != null) {
       // The removal succeeded: the leader removed this member and disconnected before its response
       // arrived.
       pending.done().complete(null);

@@ -34,7 +34,7 @@ final class RaftMemberFactory {
   private final LogConfig config;
   private final AtomixTuning tuning;
   private final PartitionFilter partitionFilter;
-  private final LogSyncer.@Nullable Disk disk;
+  private final LogSyncer.@Nullable FsyncTarget disk;
 
   /**
    * Creates a factory for the local Raft member.
@@ -45,7 +45,7 @@ final class RaftMemberFactory {
       LogConfig config,
       AtomixTuning tuning,
       PartitionFilter partitionFilter,
-      LogSyncer.@Nullable Disk disk) {
+      LogSyncer.@Nullable FsyncTarget disk) {
     this.config = config;
     this.tuning = tuning;
     this.partitionFilter = partitionFilter;

@@ -82,7 +82,7 @@ public final class ProcessLauncher {
 
   /**
    * Makes {@link ChildProcess#kill} also kill every process that the program starts. This changes
-   * the environment as {@link ProcessTracker#addMarkerTo} describes.
+   * the environment as {@link ProcessTracker#addTrackingVariableTo} describes.
    */
   public ProcessLauncher trackDescendants() {
     trackDescendants = true;
@@ -98,7 +98,7 @@ public final class ProcessLauncher {
       return new ChildProcess(builder.start(), null);
     }
     ProcessTracker tracker = new ProcessTracker();
-    tracker.addMarkerTo(builder.environment());
+    tracker.addTrackingVariableTo(builder.environment());
     return new ChildProcess(builder.start(), tracker);
   }
 }

@@ -136,17 +136,18 @@ public final class Authority {
   /**
    * Issues a certificate with a custom start date, for tests of expiry.
    *
-   * @param start the start date in keytool's syntax, such as {@code -1d} for one day ago
+   * @param keytoolStartDate the start date in keytool's syntax, such as {@code -1d} for one day ago
    */
-  void issue(String member, int days, String start, Path directory) throws IOException {
+  void issue(String member, int validityDays, String keytoolStartDate, Path directory)
+      throws IOException {
     String name = member + ".crt";
     String keyName = member + ".key";
     requireAbsent(directory.resolve(name), directory.resolve(keyName));
     long maxDays = ChronoUnit.DAYS.between(Instant.now(), certificate.getNotAfter().toInstant());
-    if (days < 1 || days > maxDays) {
+    if (validityDays < 1 || validityDays > maxDays) {
       throw new IOException(
           "Cannot issue a certificate for "
-              + days
+              + validityDays
               + " days. This CA can issue certificates for 1 to "
               + maxDays
               + " days.");
@@ -162,9 +163,9 @@ public final class Authority {
             "-dname",
             "CN=" + escapeDistinguishedName(member) + ",O=" + escapeDistinguishedName(cluster),
             "-startdate",
-            start,
+            keytoolStartDate,
             "-validity",
-            Integer.toString(days),
+            Integer.toString(validityDays),
             "-ext",
             "bc:critical=ca:false",
             "-ext",

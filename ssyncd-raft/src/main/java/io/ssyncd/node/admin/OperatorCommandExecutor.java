@@ -61,8 +61,9 @@ public final class OperatorCommandExecutor {
 
   private static UUID requestId(Entry.Operation operation) {
     if (operation instanceof Entry.Operation.Clear clear) {
-      DropWatermark.Target target = DropWatermark.Target.of(clear.kind(), clear.scope());
-      return new DropWatermark(target, HostClock.system().clusterMillis()).newRequestId();
+      DropWatermark.ClearOrPurgeTarget target =
+          DropWatermark.ClearOrPurgeTarget.of(clear.kind(), clear.scope());
+      return new DropWatermark(target, HostClock.system().clusterTimeMillis()).newRequestId();
     }
     return UUID.randomUUID();
   }

@@ -113,7 +113,7 @@ public final class OperatorWriteExecutor {
     }
     boolean known =
         reportBuilder.request().lastKnown()
-            ? reportBuilder.checkReplicaNotEmptyAndReportErrors()
+            ? reportBuilder.validateReplicaAndRecordErrors()
             : awaitReadBarrier(reportBuilder);
     if (!known) {
       return reportBuilder.build(Result.UNAVAILABLE);
@@ -127,7 +127,7 @@ public final class OperatorWriteExecutor {
     WriteOrder.Fence fence = abortConditionFor(reportBuilder.request());
     boolean wrote = false;
     for (LocalFeed target : targets) {
-      if (isBlockedByIngest(target, reportBuilder.request())) {
+      if (isRefusedBecauseProxyIsReplicating(target, reportBuilder.request())) {
         reportBuilder.addWriteRefusedDuringIngestError(target.feed());
       } else {
         wrote |= write(target, fence, reportBuilder);
@@ -135,7 +135,7 @@ public final class OperatorWriteExecutor {
     }
     if (wrote
         && reportBuilder.request().lastKnown()
-        && selectsAllRecordsNeededForFailover(reportBuilder.request(), targets)) {
+        && writesAllRecordsNeededForFailover(reportBuilder.request(), targets)) {
       onLastKnownWritten.run();
     }
     return reportBuilder.buildFinalReport(wrote);
@@ -160,8 +160,7 @@ public final class OperatorWriteExecutor {
    * Returns whether the operator's request selects all records that a new leader would restore.
    * Only such a request can make this host ready to serve clients.
    */
-  private boolean selectsAllRecordsNeededForFailover(
-      WriteRequest request, List<LocalFeed> targets) {
+  private boolean writesAllRecordsNeededForFailover(WriteRequest request, List<LocalFeed> targets) {
     Scope scope = request.scope();
     boolean wholeFeeds = scope == null || scope.kind().isProxy();
     return !request.dryRun()
@@ -174,7 +173,7 @@ public final class OperatorWriteExecutor {
     return leaderTerm == null || request.lastKnown() ? WriteOrder.Fence.NONE : leaderTerm;
   }
 
-  private static boolean isBlockedByIngest(LocalFeed local, WriteRequest request) {
+  private static boolean isRefusedBecauseProxyIsReplicating(LocalFeed local, WriteRequest request) {
     return local.feed().kind().isProxy()
         && local.source().isIngesting()
         && !request.force()
@@ -203,7 +202,9 @@ public final class OperatorWriteExecutor {
         feeds.activeFeeds().stream()
             .filter(local -> request.kinds().contains(local.feed().kind()))
             .filter(local -> scope == null || local.feed().covers(scope))
-            .sorted(Comparator.comparingInt(local -> writeOrderIndex(order, local.feed().kind())))
+            .sorted(
+                Comparator.comparingInt(
+                    local -> positionInWriteSequence(order, local.feed().kind())))
             .toList();
     if (targets.isEmpty()) {
       reportBuilder.addError(
@@ -215,7 +216,7 @@ public final class OperatorWriteExecutor {
   }
 
   /** Returns a record kind's sort position. Kinds that a promotion does not write come last. */
-  private static int writeOrderIndex(List<Kind> order, Kind kind) {
+  private static int positionInWriteSequence(List<Kind> order, Kind kind) {
     return order.contains(kind) ? order.indexOf(kind) : order.size() + kind.ordinal();
   }
 

@@ -137,8 +137,10 @@ public final class PurgeCoordinator {
   private void commitPurgeTimestampPerScope(SortedMap<Scope, List<Mutation>> deletionsByScope)
       throws LogUnavailableException, InterruptedException {
     for (Scope scope : deletionsByScope.keySet()) {
-      DropWatermark.Target target = DropWatermark.Target.of(scope.kind(), scope);
-      UUID request = new DropWatermark(target, HostClock.system().clusterMillis()).newRequestId();
+      DropWatermark.ClearOrPurgeTarget target =
+          DropWatermark.ClearOrPurgeTarget.of(scope.kind(), scope);
+      UUID request =
+          new DropWatermark(target, HostClock.system().clusterTimeMillis()).newRequestId();
       var unused =
           proposer.commit(
               EntryCodec.encode(new Entry.Command(request, DropWatermark.NO_OP)), COMMIT_TIMEOUT);
@@ -167,7 +169,7 @@ public final class PurgeCoordinator {
     }
     long steps = raft.fileBytes() / PADDING_BYTES + EXTRA_PADDING_ENTRIES;
     for (long i = 1; i < steps; i++) {
-      commitLogSegmentFillerEntry(step);
+      commitPaddingEntry(step);
     }
     return commitFinalPurgeEntry(step);
   }
@@ -177,7 +179,7 @@ public final class PurgeCoordinator {
     commitEntryAndResetBatch(batch, batch.encodePurge(0, /* last= */ false));
   }
 
-  private void commitLogSegmentFillerEntry(BatchBuilder batch)
+  private void commitPaddingEntry(BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
     commitEntryAndResetBatch(batch, batch.encodePurge(PADDING_BYTES, /* last= */ false));
   }
@@ -211,7 +213,7 @@ public final class PurgeCoordinator {
         boolean own = name.equals(self);
         long purged =
             own
-                ? compactor.indexOfLastPurgeErasedFromDisk()
+                ? compactor.lastCompactedPurgeIndex()
                 : known.statusMessage() == null ? 0 : known.statusMessage().purgedIndex();
         (purged >= finalPurgeIndex
                 ? done

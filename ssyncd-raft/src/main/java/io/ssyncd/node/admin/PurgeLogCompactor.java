@@ -30,7 +30,7 @@ public final class PurgeLogCompactor implements TableListener {
    * Returns the log index of the final entry of the most recent purge command whose records have
    * been erased from this member's disk. Returns 0 if there is no such purge.
    */
-  public long indexOfLastPurgeErasedFromDisk() {
+  public long lastCompactedPurgeIndex() {
     return compactedIndex.get();
   }
 

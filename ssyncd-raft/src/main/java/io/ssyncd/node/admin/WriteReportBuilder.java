@@ -69,7 +69,7 @@ final class WriteReportBuilder {
    * empty or older than it was before the daemon restarted. Both can happen after a start without a
    * quorum, because the member then loads its snapshot but cannot apply later log entries.
    */
-  boolean checkReplicaNotEmptyAndReportErrors() {
+  boolean validateReplicaAndRecordErrors() {
     if (table.appliedIndex() == 0) {
       addError(
           "no records were written, because the local replica is empty: this member has no snapshot"

@@ -41,7 +41,7 @@ public final class CancellableTask<T> implements Runnable {
    * Registers a callback that runs before the future from {@link #result} completes. Call before
    * submitting the task.
    */
-  public CancellableTask<T> beforeCompletion(
+  public CancellableTask<T> withCallbackBeforeCompletion(
       BiConsumer<? super @Nullable T, ? super @Nullable Throwable> callback) {
     result = completion.whenComplete(callback);
     return this;
@@ -70,7 +70,7 @@ public final class CancellableTask<T> implements Runnable {
    * Cancels the task because it timed out, so that it fails with a {@link TimeoutException} with
    * the given reason.
    */
-  public synchronized void cancelWithTimeout(String why) {
+  public synchronized void cancelAsTimedOut(String why) {
     cancel();
     timeoutReason = why;
   }

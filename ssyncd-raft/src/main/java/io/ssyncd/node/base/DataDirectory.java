@@ -198,7 +198,7 @@ public final class DataDirectory implements AutoCloseable {
     return missingDirectoryWarning;
   }
 
-  private void checkStillExists() {
+  private void warnIfDirectoryRemovedOrReplaced() {
     if (Objects.equals(fileKey(directory.resolve("lock")), lockKey)) {
       missingDirectoryWarning = null;
     } else if (missingDirectoryWarning == null) {
@@ -220,7 +220,7 @@ public final class DataDirectory implements AutoCloseable {
    * @param index the applied log index at that time
    */
   void saveUpToDatePosition(long atMs, long index) {
-    checkStillExists();
+    warnIfDirectoryRemovedOrReplaced();
     Path file = directory.resolve("current");
     Path next = directory.resolve("current.next");
     try {
@@ -236,7 +236,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /** Returns the saved time, in Unix milliseconds, at which this member was last up to date. */
-  OptionalLong readUpToDateAtMs() {
+  OptionalLong readLastUpToDateTimeMs() {
     try {
       return OptionalLong.of(Files.getLastModifiedTime(directory.resolve("current")).toMillis());
     } catch (IOException e) {
@@ -247,7 +247,7 @@ public final class DataDirectory implements AutoCloseable {
   /**
    * Returns the applied log index at which this member was last up to date, or 0 if none was saved.
    */
-  long readUpToDateIndex() {
+  long readLastUpToDateLogIndex() {
     Path file = directory.resolve("current");
     try {
       String text = Files.size(file) > MAX_INDEX_BYTES ? "" : Files.readString(file).strip();

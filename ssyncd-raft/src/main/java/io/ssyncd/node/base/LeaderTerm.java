@@ -36,11 +36,11 @@ public final class LeaderTerm implements WriteOrder.Fence {
   }
 
   /** Returns the request ID of the OPEN entry, the first log entry that this leader proposes. */
-  public UUID openRequestId() {
+  public UUID firstEntryRequestId() {
     return openRequestId;
   }
 
-  public long electedNanos() {
+  public long electedAtNanos() {
     return electedNanos;
   }
 
@@ -48,11 +48,11 @@ public final class LeaderTerm implements WriteOrder.Fence {
    * Returns this leader's epoch, which is the log index of its first entry (OPEN), or 0 until that
    * entry is applied.
    */
-  public long epoch() {
+  public long firstEntryIndex() {
     return epoch;
   }
 
-  public void setEpoch(long index) {
+  public void setFirstEntryIndex(long index) {
     epoch = index;
   }
 

@@ -17,8 +17,8 @@ public final class ReplicaFreshness {
 
   public ReplicaFreshness(DataDirectory directory) {
     this.directory = directory;
-    this.upToDateAtMs = directory.readUpToDateAtMs().orElse(0);
-    this.index = directory.readUpToDateIndex();
+    this.upToDateAtMs = directory.readLastUpToDateTimeMs().orElse(0);
+    this.index = directory.readLastUpToDateLogIndex();
     // Treat the timestamp that was just loaded as already saved, so that the file is not rewritten
     // until this process has caught up with the Raft log.
     this.savedAtMs = upToDateAtMs;

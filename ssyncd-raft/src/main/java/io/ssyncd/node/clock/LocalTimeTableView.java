@@ -63,7 +63,8 @@ public final class LocalTimeTableView implements TableView {
    * the median of all members' clocks.
    */
   private long aheadOfClusterTimeMs(Kind kind) {
-    long ownMs = clock.errorMillis() + (kind.hasMonotonicTimes() ? clock.behindMillis() : 0);
+    long ownMs =
+        clock.aheadOfClusterTimeMillis() + (kind.hasMonotonicTimes() ? clock.behindMillis() : 0);
     long leadersMs = aheadMs.getAsLong();
     // ownMs is this host's deviation from the median of all members' clocks, with small deviations
     // rounded to zero. If ownMs is zero and the leader's clock is close to this host's, use the

@@ -57,7 +57,7 @@ final class DiffRequestHandler {
    */
   byte[] handle(DiffRequest request) throws IOException {
     if (request instanceof DiffRequest.PrepareComparison) {
-      return statusResponse(tables.tryRegisterComparison(request.request()) ? OK : BUSY);
+      return statusResponse(tables.tryScheduleStateCopy(request.request()) ? OK : BUSY);
     }
     if (request instanceof DiffRequest.EndComparison) {
       tables.releaseComparison(request.request());
@@ -65,7 +65,7 @@ final class DiffRequestHandler {
     }
     FrozenTable table = tables.find(request.request());
     if (table == null) {
-      return statusResponse(tables.isComparisonRegistered(request.request()) ? WAIT : GONE);
+      return statusResponse(tables.isComparisonActive(request.request()) ? WAIT : GONE);
     }
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream to = new DataOutputStream(bytes)) {

@@ -37,26 +37,26 @@ final class FrozenTableRegistry implements TableListener {
    * Registers a comparison with another member. The replicated state is copied when the log entry
    * with this request ID is applied. Returns false if too many comparisons are registered.
    */
-  synchronized boolean tryRegisterComparison(UUID request) {
+  synchronized boolean tryScheduleStateCopy(UUID comparisonId) {
     releaseExpiredComparisons();
-    if (!comparisons.containsKey(request) && comparisons.size() == MAX_COMPARISONS) {
+    if (!comparisons.containsKey(comparisonId) && comparisons.size() == MAX_COMPARISONS) {
       return false;
     }
-    comparisons.computeIfAbsent(request, unused -> new PendingComparison());
+    comparisons.computeIfAbsent(comparisonId, unused -> new PendingComparison());
     return true;
   }
 
   /** Returns whether the comparison is registered and has not expired. */
-  synchronized boolean isComparisonRegistered(UUID request) {
-    return comparisons.containsKey(request);
+  synchronized boolean isComparisonActive(UUID comparisonId) {
+    return comparisons.containsKey(comparisonId);
   }
 
   /**
    * Returns the copy of the replicated state that was made for a comparison. Returns null if the
    * copy has not been made yet or was already released.
    */
-  synchronized @Nullable FrozenTable find(UUID request) {
-    PendingComparison known = comparisons.get(request);
+  synchronized @Nullable FrozenTable find(UUID comparisonId) {
+    PendingComparison known = comparisons.get(comparisonId);
     if (known == null) {
       return null;
     }
@@ -64,8 +64,8 @@ final class FrozenTableRegistry implements TableListener {
     return known.frozen;
   }
 
-  synchronized void releaseComparison(UUID request) {
-    comparisons.remove(request);
+  synchronized void releaseComparison(UUID comparisonId) {
+    comparisons.remove(comparisonId);
   }
 
   /** Releases the copies that have been unused for a minute. Call periodically. */
@@ -85,11 +85,11 @@ final class FrozenTableRegistry implements TableListener {
     }
     PendingComparison known = comparisons.get(mark.request());
     if (known != null && known.frozen == null) {
-      known.frozen = new FrozenTable(table.copy(), describeEpochAndFeedState());
+      known.frozen = new FrozenTable(table.copy(), describeReplicationMetadata());
     }
   }
 
-  private String describeEpochAndFeedState() {
+  private String describeReplicationMetadata() {
     return "epoch "
         + table.epoch()
         + ", ingester "

@@ -147,7 +147,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     ReplicaComparison comparison =
         new ReplicaComparison(request, first, second, maxRecords, this::sendRequest);
     try {
-      comparison.registerComparisonOnBothMembers();
+      comparison.scheduleStateCopyOnBothMembers();
       commitComparisonMarkerEntry(request);
       return comparison.compare();
     } finally {

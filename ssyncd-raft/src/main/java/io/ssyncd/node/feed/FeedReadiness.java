@@ -91,7 +91,7 @@ public final class FeedReadiness {
     if (!local.isOpen()) {
       String reason = "replication cannot be started on this host";
       Readiness refused = proxy ? Readiness.unavailable(reason) : Readiness.notReady(reason);
-      return setup.configured() ? refused : refused.asDeliberate();
+      return setup.configured() ? refused : refused.asIntendedByOperator();
     }
     boolean connected = local.source().isConnected();
     trackProxyState(setup, connected, nowNanos);
@@ -117,7 +117,8 @@ public final class FeedReadiness {
                   "the promotion.write setting excludes this record kind, so a failover would not"
                       + " restore its records",
                   records);
-      return omitted.worseOf(host.impact() == Impact.STATE_LOST ? host.asDeliberate() : host);
+      return omitted.worseOf(
+          host.impact() == Impact.STATE_LOST ? host.asIntendedByOperator() : host);
     }
     if (endpointReadiness.isEmpty()) {
       return host;
@@ -126,12 +127,12 @@ public final class FeedReadiness {
       explainedFailures = local.health().status().failures();
     }
     Readiness lastWrite = computeReadinessFromLastWrite();
-    return host.worseOf(host.deliberate() ? lastWrite.asDeliberate() : lastWrite)
+    return host.worseOf(host.deliberate() ? lastWrite.asIntendedByOperator() : lastWrite)
         .worseOf(computeReadinessFromBacklog(setup, records, nowNanos));
   }
 
   /** Returns whether a client has used the proxy in the last two seconds. Thread-safe. */
-  boolean hasClients(long nowNanos) {
+  boolean hasRecentClientTraffic(long nowNanos) {
     Long last = trafficNanos;
     return last != null && nowNanos - last < RECENT_TRAFFIC.toNanos();
   }
@@ -167,7 +168,8 @@ public final class FeedReadiness {
    */
   private @Nullable Readiness readinessIfProxyDeliberatelyAbsent(RoleAndSettings setup) {
     if (!setup.configured() && !everConnected) {
-      return Readiness.unavailable("the farm is not configured on this host").asDeliberate();
+      return Readiness.unavailable("the farm is not configured on this host")
+          .asIntendedByOperator();
     }
     boolean expected =
         setup.isLeader()
@@ -180,7 +182,7 @@ public final class FeedReadiness {
         ? Readiness.unavailable(
                 "Pound is not running on this standby, so a failover must wait for Pound to start"
                     + " and receive its sessions")
-            .asDeliberate()
+            .asIntendedByOperator()
         : null;
   }
 
@@ -225,7 +227,7 @@ public final class FeedReadiness {
           "the daemon has not caught up with the Raft log since it started", 0, Duration.ZERO);
     }
     if (!setup.standbySyncEnabled() && !setup.isLeader()) {
-      backlog.onContentsLost();
+      backlog.markAllRecordsUnwritten();
       return records == 0
           ? Readiness.READY
           : createReadinessForIntendedLimitation(
@@ -234,7 +236,7 @@ public final class FeedReadiness {
               records);
     }
     if (local.sink().isProxyEmptyAfterRestart() && !backlog.isWriting()) {
-      backlog.onContentsLost();
+      backlog.markAllRecordsUnwritten();
     } else if (setup.isLeader() && !local.health().isPromotionWriteRunningOrLastWriteFailed()) {
       backlog.markUpToDate();
     }
@@ -242,7 +244,7 @@ public final class FeedReadiness {
         local.queryEndpoint(endpoint -> endpoint.sink().left(), OptionalLong.empty());
     Readiness readiness = backlog.readiness(records, left, nowNanos);
     boolean current = setup.standbySyncEnabled() && !setup.syncIntervalExceedsOneSecond();
-    return current || writtenAsLeader ? readiness : readiness.asDeliberate();
+    return current || writtenAsLeader ? readiness : readiness.asIntendedByOperator();
   }
 
   private Readiness createReadinessForIntendedLimitation(

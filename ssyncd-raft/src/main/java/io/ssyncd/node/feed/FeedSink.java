@@ -45,7 +45,7 @@ public final class FeedSink {
         puts++;
       }
     }
-    backlog.addChanges(puts);
+    backlog.addChangedRecordCount(puts);
   }
 
   private boolean belongsToFeed(SessionKey key) {
@@ -65,7 +65,7 @@ public final class FeedSink {
    * Returns how many replicated records belong in this sink, given the record count of each farm,
    * table and map.
    */
-  public long countRecordsBelongingInSink(Map<Scope, Integer> counts) {
+  public long countRecordsForThisSink(Map<Scope, Integer> counts) {
     return counts.entrySet().stream()
         .filter(each -> writesRecordsOf(each.getKey()))
         .mapToLong(Map.Entry::getValue)
@@ -80,7 +80,7 @@ public final class FeedSink {
   Set<Scope> pollScopesFlushedByOtherPrograms() {
     Set<Scope> emptied = endpoint.queryOrFallback(end -> end.sink().emptied(), Set.of());
     if (!emptied.isEmpty()) {
-      backlog.onContentsLost();
+      backlog.markAllRecordsUnwritten();
     }
     return emptied;
   }
@@ -113,7 +113,7 @@ public final class FeedSink {
     if (!health.isPromotionWriteRunningOrLastWriteFailed()) {
       return null;
     }
-    long all = countRecordsBelongingInSink(table.counts());
+    long all = countRecordsForThisSink(table.counts());
     OptionalLong left = endpoint.queryOrFallback(end -> end.sink().left(), OptionalLong.empty());
     String count = left.isPresent() ? left.getAsLong() + " of " + all : "up to " + all;
     return feed + " is missing " + count + " records";
@@ -125,9 +125,9 @@ public final class FeedSink {
    */
   void clearResolvedProblems(TableView table, long nowNanos) {
     if (isProxyEmptyAfterRestart()) {
-      health.resetIfInState(SinkState.PARTIAL);
+      health.resetToIdleIfInState(SinkState.PARTIAL);
     }
-    health.clearIfResolved(
+    health.clearPartialWriteStateIfResolved(
         table, nowNanos, report -> endpoint.testIfOpen(end -> end.sink().isOver(report)));
   }
 }

@@ -81,10 +81,10 @@ public final class FeedSource {
 
   /**
    * Returns whether the source can report local changes while this member is a follower; see {@link
-   * SessionSource#supportsStandby}.
+   * SessionSource#canReportChangesOnFollower}.
    */
-  public boolean supportsStandby() {
-    return endpoint.testIfOpen(end -> end.source().supportsStandby());
+  public boolean canReportChangesOnFollower() {
+    return endpoint.testIfOpen(end -> end.source().canReportChangesOnFollower());
   }
 
   SessionSource.SourceStatus status() {

@@ -48,7 +48,7 @@ public final class FeedWriter {
 
   /** A short operation on the process or the kernel tables behind a sink. It may block. */
   @FunctionalInterface
-  public interface Operation<T> {
+  public interface EndpointOperation<T> {
     T apply(Endpoint endpoint) throws IOException, InterruptedException;
   }
 
@@ -96,12 +96,12 @@ public final class FeedWriter {
         timer.schedule(
             timeout,
             () ->
-                write.cancelWithTimeout("the write timed out after " + timeout.toSeconds() + " s"));
+                write.cancelAsTimedOut("the write timed out after " + timeout.toSeconds() + " s"));
     if (purpose == WriteTrigger.PROMOTION) {
       health.onPromotionWriteStarted(write);
     }
     return tasks.submit(
-        write.beforeCompletion(
+        write.withCallbackBeforeCompletion(
             (reports, error) -> {
               deadline.cancel();
               if (reports == null) {
@@ -130,7 +130,7 @@ public final class FeedWriter {
       return List.copyOf(end.sink().write(order));
     }
     if (sink.isProxyEmptyAfterRestart()) {
-      backlog.onContentsLost();
+      backlog.markAllRecordsUnwritten();
     }
     SinkBacklog.CountersAtWriteStart write = backlog.onWriteStarted(System.nanoTime());
     try {
@@ -181,7 +181,7 @@ public final class FeedWriter {
   }
 
   /** Queues an operation behind the pending writes. */
-  public <T> CompletableFuture<T> submit(Operation<T> operation) {
+  public <T> CompletableFuture<T> submit(EndpointOperation<T> operation) {
     return tasks
         .submit(CancellableTask.ofUninterruptible(() -> operation.apply(endpoint.requireOpen())))
         .result();

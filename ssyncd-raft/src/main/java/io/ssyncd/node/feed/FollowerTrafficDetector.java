@@ -45,7 +45,7 @@ public final class FollowerTrafficDetector {
   }
 
   /** Samples the event counters and updates the warning. Call at least once per sampling window. */
-  public void tick(boolean isLeader, List<LocalFeed> feeds) {
+  public void sampleTrafficAndUpdateWarning(boolean isLeader, List<LocalFeed> feeds) {
     if (isLeader) {
       samples.clear();
       warning = null;

@@ -147,7 +147,7 @@ final class ForwardedRecordWriter {
       throws IOException, InterruptedException {
     long began = System.nanoTime();
     try {
-      endpoint.sink().writeMerged(writeOrderFor(keys), currentRecords(keys, endpoint));
+      endpoint.sink().writeForwardedRecords(writeOrderFor(keys), currentRecords(keys, endpoint));
     } catch (FencedException e) {
       throw new IOException(e.getMessage(), e);
     }
@@ -156,15 +156,18 @@ final class ForwardedRecordWriter {
 
   private WriteOrder writeOrderFor(Set<SessionKey> keys) {
     Set<Scope> scopes = keys.stream().map(SessionKey::scope).collect(Collectors.toSet());
-    return WriteOrder.ofServing(table, scopes, leaderTerm);
+    return WriteOrder.ofStandbySyncToLiveProxy(table, scopes, leaderTerm);
   }
 
   /**
    * Returns the current replicated records with the given keys. Called just before a write, so that
    * records deleted since they were queued are left out.
    */
-  private List<SessionRecord> currentRecords(Set<SessionKey> keys, HostRecords aliases) {
-    return keys.stream().map(key -> currentRecord(key, aliases)).filter(Objects::nonNull).toList();
+  private List<SessionRecord> currentRecords(Set<SessionKey> keys, HostRecords keyAliasLookup) {
+    return keys.stream()
+        .map(key -> currentRecord(key, keyAliasLookup))
+        .filter(Objects::nonNull)
+        .toList();
   }
 
   /**
@@ -172,9 +175,9 @@ final class ForwardedRecordWriter {
    * to another key, such as from a Pound service's position to its label. A move adds the new key
    * before it deletes the old one, so one of the two lookups finds the record.
    */
-  private @Nullable SessionRecord currentRecord(SessionKey key, HostRecords aliases) {
+  private @Nullable SessionRecord currentRecord(SessionKey key, HostRecords keyAliasLookup) {
     SessionRecord record = table.get(key);
-    return record != null ? record : aliases.other(key, table);
+    return record != null ? record : keyAliasLookup.other(key, table);
   }
 
   private void onWriteEnded(

@@ -140,7 +140,7 @@ public final class LeaderFeed {
    * Returns whether this term's first write to Pound or the kernel has succeeded, has failed, or
    * has been running for longer than the timeout.
    */
-  boolean isWriteAttemptedOrOverdue(Duration timeout) {
+  boolean hasFirstWriteEndedOrTimedOut(Duration timeout) {
     return writeAttempted
         || phase == PromotionPhase.WRITTEN
         || phase == PromotionPhase.INGESTING
@@ -154,7 +154,7 @@ public final class LeaderFeed {
   }
 
   /** Marks the sink as written. Used for record kinds that {@code promotion.write} excludes. */
-  void skipWrite() {
+  void skipRestoringRecords() {
     phase = PromotionPhase.WRITTEN;
   }
 
@@ -272,7 +272,7 @@ public final class LeaderFeed {
       return;
     }
     local.source().stop();
-    local.backlog().onContentsLost();
+    local.backlog().markAllRecordsUnwritten();
     phase = PromotionPhase.RETRYING;
     Duration pause = restartBackoff.nextDelay(System.nanoTime());
     log.info(

@@ -65,7 +65,7 @@ public final class LeaderFeeds {
       LeaderFeed feed = feedFactory.apply(local);
       feeds.put(local.feed(), feed);
       if (!order.contains(local.feed().kind())) {
-        feed.skipWrite();
+        feed.skipRestoringRecords();
       }
     }
   }
@@ -84,7 +84,8 @@ public final class LeaderFeeds {
    * succeeded, failed or taken too long.
    */
   public void startDueWrites() {
-    while (currentKindIndex < order.size() && areAllWritesAttempted(order.get(currentKindIndex))) {
+    while (currentKindIndex < order.size()
+        && haveAllFirstWritesEndedOrTimedOut(order.get(currentKindIndex))) {
       currentKindIndex++;
     }
     for (LeaderFeed feed : feeds.values()) {
@@ -95,10 +96,10 @@ public final class LeaderFeeds {
     }
   }
 
-  private boolean areAllWritesAttempted(Kind kind) {
+  private boolean haveAllFirstWritesEndedOrTimedOut(Kind kind) {
     return feeds.values().stream()
         .filter(feed -> feed.feed().kind() == kind)
-        .allMatch(feed -> feed.isWriteAttemptedOrOverdue(kindTimeout));
+        .allMatch(feed -> feed.hasFirstWriteEndedOrTimedOut(kindTimeout));
   }
 
   /** Returns whether every sink has been written in this term. */
@@ -132,7 +133,7 @@ public final class LeaderFeeds {
   }
 
   /** Requests a full resync from the source whose ingest queue has drained after an overflow. */
-  public void resyncSourceOfQueue(FeedIntake intake) {
+  public void resyncAfterQueueOverflow(FeedIntake intake) {
     for (LeaderFeed feed : feeds.values()) {
       if (feed.ingestQueue().equals(intake)) {
         feed.resync();
@@ -165,7 +166,7 @@ public final class LeaderFeeds {
    *
    * @return false if the sender must retry
    */
-  public CompletableFuture<Boolean> merge(List<SessionRecord> records) {
+  public CompletableFuture<Boolean> commitAndWriteForwardedRecords(List<SessionRecord> records) {
     boolean full =
         feeds.values().stream()
             .filter(feed -> feed.forwardedRecordWriter().isFull())

@@ -139,7 +139,7 @@ public final class LocalFeed {
   }
 
   public Map<String, Boolean> optionalHostFeatures() {
-    return queryEndpoint(Endpoint::optionalParts, Map.of());
+    return queryEndpoint(Endpoint::optionalHostFeatures, Map.of());
   }
 
   /**

@@ -195,9 +195,9 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /** Returns whether a client has recently changed a session in one of this host's proxies. */
-  public boolean hasClients() {
+  public boolean hasRecentClientTraffic() {
     return publishedFeeds.stream()
-        .anyMatch(local -> local.readiness().hasClients(System.nanoTime()));
+        .anyMatch(local -> local.readiness().hasRecentClientTraffic(System.nanoTime()));
   }
 
   /**
@@ -231,7 +231,7 @@ public final class LocalFeedRegistry implements HostRecords {
     if (closed) {
       return;
     }
-    SortedSet<Feed> wanted = wantedFeeds();
+    SortedSet<Feed> wanted = selectFeedsToKeepOpen();
     for (LocalFeed local : List.copyOf(live.values())) {
       if (!wanted.contains(local.feed())) {
         close(local);
@@ -260,7 +260,7 @@ public final class LocalFeedRegistry implements HostRecords {
     openStartedAndCloseStoppedFeeds();
   }
 
-  private SortedSet<Feed> wantedFeeds() {
+  private SortedSet<Feed> selectFeedsToKeepOpen() {
     SortedSet<Feed> wanted = new TreeSet<>(configured);
     wanted.removeAll(table.stoppedFeeds());
     SortedSet<Feed> started = new TreeSet<>(table.startedFeeds());

@@ -97,7 +97,7 @@ final class SinkBacklog {
   /**
    * Increases the backlog by the number of records that applied log entries have added or changed.
    */
-  synchronized void addChanges(long records) {
+  synchronized void addChangedRecordCount(long records) {
     changes += records;
   }
 
@@ -110,7 +110,7 @@ final class SinkBacklog {
    * Records that the kernel tables were emptied or the proxy was restarted, so all records must be
    * written again.
    */
-  synchronized void onContentsLost() {
+  synchronized void markAllRecordsUnwritten() {
     losses++;
   }
 

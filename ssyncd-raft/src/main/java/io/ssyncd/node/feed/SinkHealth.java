@@ -95,7 +95,7 @@ public final class SinkHealth {
    */
   synchronized void onPromotionCancelled() {
     promotionWrite = null;
-    resetIfInState(SinkState.WRITING);
+    resetToIdleIfInState(SinkState.WRITING);
   }
 
   /**
@@ -191,7 +191,7 @@ public final class SinkHealth {
    * Resets the state to IDLE if it equals the given state. Used when that state is obsolete, for
    * example after a proxy restart or while standby sync is paused.
    */
-  public synchronized void resetIfInState(SinkState expectedState) {
+  public synchronized void resetToIdleIfInState(SinkState expectedState) {
     if (state == expectedState) {
       transitionTo(SinkState.IDLE);
     }
@@ -203,7 +203,8 @@ public final class SinkHealth {
    *
    * @param isResolved tests whether the failures in a report are obsolete
    */
-  void clearIfResolved(TableView table, long nowNanos, Predicate<ScopeReport> isResolved) {
+  void clearPartialWriteStateIfResolved(
+      TableView table, long nowNanos, Predicate<ScopeReport> isResolved) {
     NodeStatus.SinkStatus now = status();
     Instant written = now.lastWrite();
     if (!now.state().equals(SinkState.PARTIAL.name()) || written == null) {

@@ -128,7 +128,7 @@ public final class SourceStandbyController {
    * counts forwarded records that it has not written. Returns 0 until such records have been
    * waiting for longer than {@link Readiness#MAX_DELAY}.
    */
-  public long countOverdueRecords(long nowNanos) {
+  public long countRecordsOverdueInForwarding(long nowNanos) {
     ForwardingQueue to = queue;
     long records = unwrittenMerges.getAsLong() + (to == null ? 0 : to.unacknowledgedCount());
     if (records == 0) {
@@ -167,13 +167,14 @@ public final class SourceStandbyController {
 
   private void startStandbyMode(ForwardingQueue forwardingQueue) {
     switchMode(SourceMode.STANDBY);
-    local.invokeEndpoint(end -> end.source().startStandby(forwardingQueue, sinceMs));
+    local.invokeEndpoint(
+        end -> end.source().startReportingChangesOnFollower(forwardingQueue, sinceMs));
   }
 
   private void switchMode(SourceMode next) {
     if (mode == SourceMode.STOPPED) {
       HostClock clock = HostClock.system();
-      long nowMs = local.feed().kind().isProxy() ? clock.clusterMillis() : clock.millis();
+      long nowMs = local.feed().kind().isProxy() ? clock.clusterTimeMillis() : clock.millis();
       sinceMs = nowMs - STARTUP_REPORT_WINDOW.toMillis();
     }
     mode = next;

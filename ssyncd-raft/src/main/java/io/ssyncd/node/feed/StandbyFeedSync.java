@@ -106,7 +106,7 @@ final class StandbyFeedSync {
   /**
    * Records that the given farms, tables or maps lost their local contents and must be rewritten.
    */
-  synchronized void onEmptied(Set<Scope> scopes, long nowNanos) {
+  synchronized void onLocalRecordsLost(Set<Scope> scopes, long nowNanos) {
     if (!scopes.isEmpty()) {
       // Count at least one change as unwritten, so that a write becomes due and restores the
       // records that Pound or the kernel lost.
@@ -155,7 +155,7 @@ final class StandbyFeedSync {
     lastFullSyncNanos = scopes.isEmpty() ? System.nanoTime() : lastFullSyncNanos;
     WriteOrder order =
         proxyMayHaveClients
-            ? WriteOrder.ofServing(table, scopes, fence)
+            ? WriteOrder.ofStandbySyncToLiveProxy(table, scopes, fence)
             : WriteOrder.ofStandbySync(table, scopes, fence);
     CancellableTask<List<ScopeReport>> now =
         local.writer().write(order, FeedWriter.WriteTrigger.STANDBY_SYNC);

@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>During a write, a proxy may fail to report the sessions that its clients create. A proxy with
  * client traffic is therefore written only if ssyncd can recover those sessions afterwards; see
- * {@link WriteOrder#ofServing}.
+ * {@link WriteOrder#ofStandbySyncToLiveProxy}.
  *
  * <p>Confined to the node thread, except for {@link #stopUnlessFollower}, the status getters and
  * the {@link TableListener} methods. The listener methods must receive every log entry.
@@ -154,9 +154,9 @@ public final class StandbySyncScheduler implements TableListener {
       if (why != null) {
         // Writes are paused, so clear the warning about an earlier failed write. A separate warning
         // (not-kept-current) already reports the pause.
-        local.health().resetIfInState(SinkState.FAILED);
+        local.health().resetToIdleIfInState(SinkState.FAILED);
       }
-      feed.onEmptied(local.sink().pollScopesFlushedByOtherPrograms(), now);
+      feed.onLocalRecordsLost(local.sink().pollScopesFlushedByOtherPrograms(), now);
       if (why == null && feed.isDue(now) && budget.mayStartNextTask(now)) {
         startStandbySyncWrite(feed, serving != null);
       }
@@ -244,7 +244,7 @@ public final class StandbySyncScheduler implements TableListener {
 
     @Override
     public boolean holds() {
-      return following && (serving || !hasTraffic());
+      return following && (serving || !hasProxyReceivedTrafficSinceStart());
     }
 
     @Override
@@ -254,7 +254,7 @@ public final class StandbySyncScheduler implements TableListener {
           : "this member no longer follows a leader";
     }
 
-    private boolean hasTraffic() {
+    private boolean hasProxyReceivedTrafficSinceStart() {
       return feed.feed().kind().isProxy()
           && feed.localFeed().source().clientChangeCount() != trafficAtStart;
     }

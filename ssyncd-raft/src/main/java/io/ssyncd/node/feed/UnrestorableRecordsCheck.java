@@ -77,9 +77,10 @@ public final class UnrestorableRecordsCheck {
    * member has not enabled counts as a misconfiguration. Stopped replication, and a farm that
    * exists only on other hosts, count as deliberate.
    *
-   * @param enabledElsewhere tests whether another member replicates the named farm or record kind
+   * @param isReplicatedByAnotherMember tests whether another member replicates the named farm or
+   *     record kind
    */
-  public Map<String, Readiness> readiness(Predicate<String> enabledElsewhere) {
+  public Map<String, Readiness> readiness(Predicate<String> isReplicatedByAnotherMember) {
     Map<String, Readiness> subjects = new TreeMap<>();
     countUnrestorableRecordsByFeed()
         .forEach(
@@ -96,7 +97,7 @@ public final class UnrestorableRecordsCheck {
                       : notEnabled
                           ? feed.kind().word() + " is not enabled on this member"
                           : "the farm is not configured on this host";
-              boolean isMisconfigured = notEnabled && enabledElsewhere.test(subject);
+              boolean isMisconfigured = notEnabled && isReplicatedByAnotherMember.test(subject);
               subjects.put(
                   subject,
                   new Readiness(

@@ -108,7 +108,7 @@ public final class Histories {
       }
       next = slice.next();
       if (slice.end()) {
-        return new LogHistory(from, next - 1, scan.buildHistories(), scan.isTruncated());
+        return new LogHistory(from, next - 1, scan.buildHistories(), scan.isResultTruncated());
       }
     }
   }

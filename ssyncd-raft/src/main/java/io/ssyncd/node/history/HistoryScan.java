@@ -200,7 +200,7 @@ final class HistoryScan {
         });
   }
 
-  boolean isTruncated() {
+  boolean isResultTruncated() {
     return truncated;
   }
 

@@ -35,7 +35,7 @@ final class LogReplayFilter {
    */
   boolean acceptIfNextInSequence(Entry.Batch batch) {
     if (!epochAssumed && epoch == 0) {
-      return adoptEpochOfFirstBatch(batch);
+      return inferLeaderEpochFromFirstBatch(batch);
     }
     boolean inTurn =
         batch.epoch() == epoch
@@ -64,7 +64,7 @@ final class LogReplayFilter {
     return refuted;
   }
 
-  private boolean adoptEpochOfFirstBatch(Entry.Batch batch) {
+  private boolean inferLeaderEpochFromFirstBatch(Entry.Batch batch) {
     epochAssumed = true;
     epoch = batch.epoch();
     sequence = batch.sequence();

@@ -108,7 +108,7 @@ public final class FeedIntake implements Intake {
   }
 
   /** Works like {@link #offer}, but keeps an already queued record that is at least as new. */
-  boolean offerUnlessOlder(Mutation.Put put) {
+  boolean enqueueUnlessNewerRecordIsQueued(Mutation.Put put) {
     synchronized (pending) {
       return (pending.get(keyOf(put)) instanceof Mutation.Put queued
               && queued.session().usedMs() >= put.session().usedMs())
@@ -195,7 +195,7 @@ public final class FeedIntake implements Intake {
           if (!limits.tryAdmit(mutation)) {
             refused = true;
             counters.countRefusedRecord();
-          } else if (add(batch, mutation)) {
+          } else if (tryAddToBatch(batch, mutation)) {
             moved = true;
             inFlight.add(mutation);
           } else {
@@ -221,7 +221,7 @@ public final class FeedIntake implements Intake {
    * Adds a change to the batch and returns false if the batch is full. A change that cannot be
    * encoded is logged, dropped and reported as added.
    */
-  private boolean add(BatchBuilder batch, Mutation mutation) {
+  private boolean tryAddToBatch(BatchBuilder batch, Mutation mutation) {
     try {
       return batch.add(mutation);
     } catch (IllegalArgumentException e) {

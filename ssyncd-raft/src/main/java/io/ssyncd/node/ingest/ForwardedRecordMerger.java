@@ -50,7 +50,9 @@ public final class ForwardedRecordMerger {
     if (held == null) {
       held = aliases.other(record.key(), table);
     }
-    return held == null ? !table.isLeftover(record) : record.usedMs() > held.usedMs();
+    return held == null
+        ? !table.wasLastUsedBeforeClearOrPurge(record)
+        : record.usedMs() > held.usedMs();
   }
 
   /**
@@ -62,7 +64,8 @@ public final class ForwardedRecordMerger {
    */
   public CompletableFuture<Boolean> merge(List<SessionRecord> records) {
     for (SessionRecord record : records) {
-      if (!isSupportedByAllMembers(record) || !intake.offerUnlessOlder(new Mutation.Put(record))) {
+      if (!isSupportedByAllMembers(record)
+          || !intake.enqueueUnlessNewerRecordIsQueued(new Mutation.Put(record))) {
         return CompletableFuture.completedFuture(false);
       }
     }

@@ -210,10 +210,10 @@ public final class IngestBatcher {
       return;
     }
     builder.clear();
-    limits.beginBatch();
-    Set<FeedIntake> from = fillBatch();
+    limits.resetCountsForNewBatch();
+    Set<FeedIntake> from = fillBatchAndListContributingQueues();
     if (builder.mutations() > 0) {
-      byte[] bytes = builder.encode(member, leaderTerm.epoch(), sequence + 1);
+      byte[] bytes = builder.encode(member, leaderTerm.firstEntryIndex(), sequence + 1);
       batchInFlight = true;
       boolean large = builder.mutations() >= LARGE_BATCH || bytes.length >= LARGE_BATCH_BYTES;
       nextBatchNanos = large ? now : now + COMMIT_INTERVAL.toNanos();
@@ -263,7 +263,7 @@ public final class IngestBatcher {
    * Fills the batch and returns the queues that contributed. The starting queue rotates, so that a
    * busy source cannot starve the others.
    */
-  private Set<FeedIntake> fillBatch() {
+  private Set<FeedIntake> fillBatchAndListContributingQueues() {
     List<FeedIntake> all = new ArrayList<>(intakes);
     Set<FeedIntake> from = new HashSet<>();
     FeedIntake ahead = priorityIntake;
@@ -311,21 +311,21 @@ public final class IngestBatcher {
               "batch "
                   + inFlightBatch.sequence()
                   + " of this leader's changes (epoch "
-                  + leaderTerm.epoch()
+                  + leaderTerm.firstEntryIndex()
                   + ") had already been committed by another member");
         }
       }
       case STALE_EPOCH ->
           stopAndReportFailure(
               "a leader has taken over since this member's promotion (epoch "
-                  + leaderTerm.epoch()
+                  + leaderTerm.firstEntryIndex()
                   + ")");
       case GAP ->
           stopAndReportFailure(
               "batch "
                   + inFlightBatch.sequence()
                   + " of this leader's changes (epoch "
-                  + leaderTerm.epoch()
+                  + leaderTerm.firstEntryIndex()
                   + ") was committed out of sequence");
       default ->
           stopAndReportFailure(

@@ -13,8 +13,8 @@ import java.util.concurrent.atomic.AtomicLongArray;
  * proposes, because replicas would diverge if they rejected committed entries. Only new records are
  * rejected; existing ones may change.
  *
- * <p>Only the ingest thread may call {@link #tryAdmit} and {@link #beginBatch}; the other methods
- * are thread-safe.
+ * <p>Only the ingest thread may call {@link #tryAdmit} and {@link #resetCountsForNewBatch}; the
+ * other methods are thread-safe.
  */
 public final class TableLimits {
   /**
@@ -66,7 +66,7 @@ public final class TableLimits {
    * Starts counting the records that a new batch adds. All earlier batches must already be applied,
    * so that the replicated state's record count includes them.
    */
-  void beginBatch() {
+  void resetCountsForNewBatch() {
     for (Kind kind : Kind.values()) {
       addedInBatch[kind.ordinal()] = 0;
       nearLimit[kind.ordinal()] = table.count(kind) + EntryCodec.MAX_MUTATIONS > maxRecords(kind);

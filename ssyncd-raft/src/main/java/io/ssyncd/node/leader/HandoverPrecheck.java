@@ -98,11 +98,11 @@ public record HandoverPrecheck(
    *       member becomes leader.
    * </ul>
    */
-  private MemberReadiness readinessAsHandoverTarget(MemberInfo known) {
+  private MemberReadiness readinessAsHandoverTarget(MemberInfo member) {
     MemberReadiness readiness =
         members
             .readinessByMember(own.get())
-            .getOrDefault(known.name(), known.readiness())
+            .getOrDefault(member.name(), member.readiness())
             .without(MemberReadiness.CLUSTER);
     Map<String, Readiness> subjects = new TreeMap<>(readiness.subjects());
     subjects.replaceAll(
@@ -113,7 +113,7 @@ public record HandoverPrecheck(
           if (vipFollowsLeader) {
             return Readiness.unavailable(subjectReadiness.reason());
           }
-          return readiness.reported() ? subjectReadiness : subjectReadiness.asDeliberate();
+          return readiness.reported() ? subjectReadiness : subjectReadiness.asIntendedByOperator();
         });
     return MemberReadiness.of(subjects);
   }

@@ -57,11 +57,14 @@ final class IngestGate {
    *     proxies and kernel tables
    */
   boolean mayIngest(LeaderTerm leaderTerm, boolean allRecordsRestored) {
-    return quorum && vipHere && !closed && (allRecordsRestored || isPastDeadline(leaderTerm));
+    return quorum
+        && vipHere
+        && !closed
+        && (allRecordsRestored || hasRestoreDeadlinePassed(leaderTerm));
   }
 
-  private boolean isPastDeadline(LeaderTerm leaderTerm) {
-    return System.nanoTime() - leaderTerm.electedNanos() >= deadline.toNanos();
+  private boolean hasRestoreDeadlinePassed(LeaderTerm leaderTerm) {
+    return System.nanoTime() - leaderTerm.electedAtNanos() >= deadline.toNanos();
   }
 
   /**

@@ -80,7 +80,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
   }
 
   @Override
-  public LeaderFeeds createFeeds(LeaderTerm leaderTerm, Promotion promotion) {
+  public LeaderFeeds createSourcesAndSinks(LeaderTerm leaderTerm, Promotion promotion) {
     feeds.openStartedAndCloseStoppedFeeds();
     IngestBatcher ingest =
         new IngestBatcher(
@@ -134,7 +134,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
   private static void resyncIfLeading(Promotion promotion, FeedIntake intake) {
     LeaderFeeds leading = promotion.sourcesAndSinksOfCurrentTerm();
     if (leading != null) {
-      leading.resyncSourceOfQueue(intake);
+      leading.resyncAfterQueueOverflow(intake);
     }
   }
 

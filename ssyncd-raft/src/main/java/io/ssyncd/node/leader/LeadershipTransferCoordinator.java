@@ -279,7 +279,7 @@ public final class LeadershipTransferCoordinator {
           "This leader is not ready to serve clients ({}). {} is better prepared to lead.",
           readiness.describe(),
           successor);
-      startTransfer(successor, policy.onHandoverStarted(), retryBackoff.nextDelay());
+      startTransfer(successor, policy.recordHandoverAndGetNextDelay(), retryBackoff.nextDelay());
     }
   }
 

@@ -168,7 +168,7 @@ public final class Promotion {
     transitionTo(
         NodeState.ELECTED,
         "Starting the promotion of this member to leader for term " + term + ".");
-    byte[] open = EntryCodec.encode(new Entry.Open(config.name(), now.openRequestId()));
+    byte[] open = EntryCodec.encode(new Entry.Open(config.name(), now.firstEntryRequestId()));
     var unused =
         proposer
             .proposeAndRetryWhile(
@@ -210,7 +210,7 @@ public final class Promotion {
       return;
     }
     if (isWaitingForFirstEntryOfTerm(now)) {
-      OptionalLong index = table.appliedAt(now.openRequestId());
+      OptionalLong index = table.appliedAt(now.firstEntryRequestId());
       if (index.isPresent()) {
         if (isCurrentEpoch(index.getAsLong())) {
           startEpoch(now, index.getAsLong());
@@ -219,11 +219,11 @@ public final class Promotion {
               describeEventThatSupersededPromotion() + " superseded this member's promotion");
         }
       }
-    } else if (now.epoch() != 0 && !isCurrentEpoch(now.epoch())) {
+    } else if (now.firstEntryIndex() != 0 && !isCurrentEpoch(now.firstEntryIndex())) {
       restartPromotion(
           describeEventThatSupersededPromotion()
               + " superseded this member's epoch "
-              + now.epoch());
+              + now.firstEntryIndex());
     }
   }
 
@@ -245,11 +245,11 @@ public final class Promotion {
   }
 
   private void startEpoch(LeaderTerm activeTerm, long firstEntryIndex) {
-    activeTerm.setEpoch(firstEntryIndex);
+    activeTerm.setFirstEntryIndex(firstEntryIndex);
     transitionTo(
         NodeState.CAUGHT_UP,
         "This member has applied the Raft log up to entry " + firstEntryIndex + ".");
-    feeds = delegate.createFeeds(activeTerm, this);
+    feeds = delegate.createSourcesAndSinks(activeTerm, this);
     transitionTo(
         NodeState.WRITING,
         "Restoring the replicated records to Pound and the kernel on this host.");
@@ -265,7 +265,7 @@ public final class Promotion {
     if (leaderTerm == null) {
       return;
     }
-    long electedAt = leaderTerm.electedNanos();
+    long electedAt = leaderTerm.electedAtNanos();
     endTerm(why);
     if (!leads || gate.isClosed()) {
       return;
@@ -289,7 +289,7 @@ public final class Promotion {
       log.warn(
           "This leader can no longer replicate its changes (epoch {}), so it starts over as if"
               + " newly elected. Cause: {}.",
-          candidateTerm.epoch(),
+          candidateTerm.firstEntryIndex(),
           why);
       restartPromotion(why);
     }

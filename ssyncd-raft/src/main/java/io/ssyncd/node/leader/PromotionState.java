@@ -91,9 +91,9 @@ public final class PromotionState {
             next,
             next == currentState() ? view.since() : Instant.now(),
             leadership.leads(),
-            leaderTerm == null ? System.nanoTime() : leaderTerm.electedNanos(),
-            leaderTerm != null && leadership.verified(),
-            leaderTerm == null ? 0 : leaderTerm.epoch());
+            leaderTerm == null ? System.nanoTime() : leaderTerm.electedAtNanos(),
+            leaderTerm != null && leadership.allSinksWritten(),
+            leaderTerm == null ? 0 : leaderTerm.firstEntryIndex());
     onChange.run();
   }
 
@@ -102,9 +102,9 @@ public final class PromotionState {
    *
    * @param leads whether this member is the Raft leader
    * @param leaderTerm the current leader term; null if there is none
-   * @param verified whether all sinks were written in that term
+   * @param allSinksWritten whether all sinks were written in that term
    */
-  record LeadershipInfo(boolean leads, @Nullable LeaderTerm leaderTerm, boolean verified) {}
+  record LeadershipInfo(boolean leads, @Nullable LeaderTerm leaderTerm, boolean allSinksWritten) {}
 
   public static boolean isValidTransition(NodeState from, NodeState to) {
     return switch (from) {

@@ -229,7 +229,7 @@ public final class QuorumLossRecovery {
     if (!localReplicaRestored) {
       if (nowNanos - quorumLostNanos >= deadline.toNanos()
           && mayStartRestoreFromLocalReplica(nowNanos)) {
-        restoreFromLocalReplica(WriteRequest.ofLastKnown(ALL, null));
+        restoreFromLocalReplica(WriteRequest.ofLocalReplicaWithoutQuorum(ALL, null));
       }
     } else if (nowNanos - quorumLostNanos >= minOutage.toNanos()) {
       if (warning == null || servedBeforeCluster) {
@@ -300,7 +300,7 @@ public final class QuorumLossRecovery {
               + " not become leader.");
     } else if (needsLeadershipToReplicateSessions()
         && contents.isCaughtUp()
-        && isLedByAnother(status)
+        && isAnotherMemberLeader(status)
         && quorumRestoredForNanos >= settleTime.toNanos()) {
       // Two hosts may hold the VIP just after a partition heals. The quorum has been back long
       // enough for keepalived to resolve that, so this member can safely request leadership.
@@ -313,7 +313,7 @@ public final class QuorumLossRecovery {
     }
   }
 
-  private boolean isLedByAnother(LogStatus status) {
+  private boolean isAnotherMemberLeader(LogStatus status) {
     return status.leader() != null && !status.leader().equals(self);
   }
 
@@ -340,7 +340,7 @@ public final class QuorumLossRecovery {
     for (LocalFeed local : lacking) {
       Kind kind = local.feed().kind();
       Scope scope = kind.isProxy() ? new Scope(kind, local.feed().name()) : null;
-      restoreFromLocalReplica(WriteRequest.ofLastKnown(EnumSet.of(kind), scope));
+      restoreFromLocalReplica(WriteRequest.ofLocalReplicaWithoutQuorum(EnumSet.of(kind), scope));
     }
   }
 

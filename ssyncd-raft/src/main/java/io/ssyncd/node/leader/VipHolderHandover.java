@@ -105,7 +105,7 @@ public final class VipHolderHandover {
     }
   }
 
-  private boolean isOtherMemberReportingVip(ClusterMemberView.MemberInfo known) {
-    return known.holdsVip() && !known.name().equals(config.name());
+  private boolean isOtherMemberReportingVip(ClusterMemberView.MemberInfo member) {
+    return member.holdsVip() && !member.name().equals(config.name());
   }
 }

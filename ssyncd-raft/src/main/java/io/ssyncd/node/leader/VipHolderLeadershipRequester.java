@@ -51,7 +51,8 @@ public final class VipHolderLeadershipRequester {
     // If the VIP is configured to follow the leader, a VIP move that matches a change of leader is
     // expected and does not count as flapping.
     boolean expected =
-        !enabled && (holdsVip ? self.equals(status.leader()) : isLedByAnother(status));
+        !enabled
+            && (holdsVip ? self.equals(status.leader()) : isAnotherMemberLeaderWithQuorum(status));
     holdDown.recordVipLocation(holdsVip, expected, now);
     moves = holdDown.vipMoveCount();
     warning =
@@ -62,12 +63,14 @@ public final class VipHolderLeadershipRequester {
                     + holdDownTime.toMillis()
                     + " ms.")
             : null;
-    if (enabled && holdDown.hasVipStayedLongEnough(now) && isLedByAnother(status)) {
+    if (enabled
+        && holdDown.hasVipStayedLongEnough(now)
+        && isAnotherMemberLeaderWithQuorum(status)) {
       transfers.requestLeadership(self, "this member holds the VIP", holdDownTime);
     }
   }
 
-  private boolean isLedByAnother(LogStatus status) {
+  private boolean isAnotherMemberLeaderWithQuorum(LogStatus status) {
     String leader = status.leader();
     return status.quorum() && leader != null && !leader.equals(self);
   }

@@ -31,20 +31,20 @@ final class ControlEntryListener implements TableListener {
         || entry instanceof Entry.Command
         || entry instanceof Entry.Restore restore
             && restore.step() instanceof Entry.RestoreStep.End) {
-      scheduleCallback();
+      scheduleCallbackUnlessPending();
     }
   }
 
   @Override
   public void restored(long index) {
-    scheduleCallback();
+    scheduleCallbackUnlessPending();
   }
 
   /**
    * Schedules the callback unless it is already scheduled. Otherwise the replay of the whole log
    * after a restart would queue one callback per entry.
    */
-  private void scheduleCallback() {
+  private void scheduleCallbackUnlessPending() {
     if (callbackScheduled.compareAndSet(false, true)) {
       loop.execute(
           () -> {

@@ -253,7 +253,7 @@ public final class NodeComponents {
     this.readiness =
         new ReadinessMonitor(
             config,
-            new ReadinessMonitor.Inputs(
+            new ReadinessMonitor.ReadinessSources(
                 raft,
                 table,
                 limits,
@@ -263,7 +263,7 @@ public final class NodeComponents {
                 members,
                 promotion::stateSnapshot,
                 vipMonitor::vipWatch,
-                this::vipReadiness,
+                this::readinessToHoldVip,
                 maintenanceMode::isEnabled,
                 clears::isStartupReadBarrierComplete,
                 new StandbyProxyMarker(config.dataDirectory(), threads.persistence()::execute)));
@@ -274,7 +274,7 @@ public final class NodeComponents {
             members,
             successors,
             readiness::localReadiness,
-            () -> vipMonitor.vipWatch().holdsVip() || feeds.hasClients(),
+            () -> vipMonitor.vipWatch().holdsVip() || feeds.hasRecentClientTraffic(),
             config.promotion().drawsAddress());
     this.vipHolderHandover = new VipHolderHandover(config, raft, members, successors, transfers);
     this.track =
@@ -402,7 +402,7 @@ public final class NodeComponents {
   // method forwards to a component that does not exist yet at that time. This indirection resolves
   // circular dependencies between the components.
 
-  private Readiness vipReadiness() {
+  private Readiness readinessToHoldVip() {
     return vipMonitor.readiness(track.currentTrackFileValue()).worseOf(track.readiness());
   }
 

@@ -262,7 +262,7 @@ public final class NodeEventDispatcher {
     components.leaderClockOffset.update(components.members.listMembers(), components.config.name());
     logMembershipChanges();
     boolean leads = components.promotion.isLeader();
-    components.followerTraffic.tick(leads, components.feeds.activeFeeds());
+    components.followerTraffic.sampleTrafficAndUpdateWarning(leads, components.feeds.activeFeeds());
     clearObsoleteSinkWarnings(components.raft.status().leader());
     if (!leads) {
       copyBackendStatesFromLeader();
@@ -308,7 +308,7 @@ public final class NodeEventDispatcher {
             components.config.name().equals(leader) ? Map.of() : statusMessage.configurations();
         for (LocalFeed local : components.feeds.activeFeeds()) {
           Optional<String> digest = Optional.ofNullable(digests.get(local.feed().name()));
-          local.invokeEndpoint(endpoint -> endpoint.learnLeadersConfiguration(digest));
+          local.invokeEndpoint(endpoint -> endpoint.setLeaderProxyConfigDigest(digest));
         }
       }
     }
@@ -324,8 +324,8 @@ public final class NodeEventDispatcher {
     lastLeader = leader == null ? lastLeader : leader;
     for (LocalFeed local : components.feeds.activeFeeds()) {
       if (left) {
-        local.health().resetIfInState(SinkState.FAILED);
-        local.health().resetIfInState(SinkState.PARTIAL);
+        local.health().resetToIdleIfInState(SinkState.FAILED);
+        local.health().resetToIdleIfInState(SinkState.PARTIAL);
       }
       local.recheckHealth(components.table, System.nanoTime());
     }

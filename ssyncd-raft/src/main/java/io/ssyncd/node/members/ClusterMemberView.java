@@ -217,10 +217,10 @@ public final class ClusterMemberView {
   /**
    * Returns a member's readiness plus its replication lag, which the member cannot measure itself.
    */
-  private MemberReadiness readinessIncludingLag(MemberInfo known) {
-    MemberReadiness its = known.readiness();
-    MemberStatusMessage statusMessage = known.statusMessage();
-    if (statusMessage == null || !its.reported() || known.member().witness()) {
+  private MemberReadiness readinessIncludingLag(MemberInfo member) {
+    MemberReadiness its = member.readiness();
+    MemberStatusMessage statusMessage = member.statusMessage();
+    if (statusMessage == null || !its.reported() || member.member().witness()) {
       return its;
     }
     long lagMs = replicationLagMs(statusMessage.appliedIndex(), statusMaxAge);
@@ -248,9 +248,9 @@ public final class ClusterMemberView {
 
   /**
    * Determines whether this host is expected to have an {@linkplain
-   * io.ssyncd.node.Endpoint#optionalParts optional setup feature}, such as a source NAT rule. The
-   * feature is expected if another member is the leader and has it, or if all other reachable
-   * balancers have it.
+   * io.ssyncd.node.Endpoint#optionalHostFeatures optional setup feature}, such as a source NAT
+   * rule. The feature is expected if another member is the leader and has it, or if all other
+   * reachable balancers have it.
    *
    * @return a member that has the feature, or empty if this host is not expected to have it
    */
@@ -274,8 +274,8 @@ public final class ClusterMemberView {
         .findFirst();
   }
 
-  boolean isLaggingBehindLog(MemberInfo known, LogStatus status) {
-    return exceedsLagLimit(buildMemberStatus(known, status, null, null));
+  boolean isLaggingBehindLog(MemberInfo member, LogStatus status) {
+    return exceedsLagLimit(buildMemberStatus(member, status, null, null));
   }
 
   private NodeStatus.MemberStatus buildMemberStatus(
@@ -313,9 +313,9 @@ public final class ClusterMemberView {
         readiness);
   }
 
-  private static @Nullable NodeState promotionStateIfReachable(MemberInfo known) {
-    MemberStatusMessage statusMessage = known.statusMessage();
-    return statusMessage == null || !known.member().reachable() ? null : statusMessage.state();
+  private static @Nullable NodeState promotionStateIfReachable(MemberInfo member) {
+    MemberStatusMessage statusMessage = member.statusMessage();
+    return statusMessage == null || !member.member().reachable() ? null : statusMessage.state();
   }
 
   /**
@@ -353,9 +353,9 @@ public final class ClusterMemberView {
                 && !known.statusMessage().supportedFormats().contains(formatCode));
   }
 
-  private List<String> otherMemberNames(Predicate<MemberInfo> which) {
+  private List<String> otherMemberNames(Predicate<MemberInfo> filter) {
     return listMembers().stream()
-        .filter(known -> !known.member().name().equals(self) && which.test(known))
+        .filter(known -> !known.member().name().equals(self) && filter.test(known))
         .map(known -> known.member().name())
         .toList();
   }

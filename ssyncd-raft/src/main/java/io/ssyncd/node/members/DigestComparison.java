@@ -101,13 +101,14 @@ final class DigestComparison {
   }
 
   private static @Nullable String mostCommonDigest(
-      List<ReportedDigest> of, Function<ReportedDigest, String> digest) {
+      List<ReportedDigest> reports, Function<ReportedDigest, String> digestOfReport) {
     Map<String, Long> votes =
-        of.stream().collect(Collectors.groupingBy(digest, TreeMap::new, Collectors.counting()));
+        reports.stream()
+            .collect(Collectors.groupingBy(digestOfReport, TreeMap::new, Collectors.counting()));
     long maxVotes = votes.values().stream().mapToLong(Long::longValue).max().orElse(0);
-    return of.stream()
+    return reports.stream()
         .sorted((a, b) -> Boolean.compare(b.winsTies(), a.winsTies()))
-        .map(digest)
+        .map(digestOfReport)
         .filter(each -> votes.getOrDefault(each, 0L) == maxVotes)
         .findFirst()
         .orElse(null);

@@ -102,7 +102,7 @@ public record FarmHealth(SortedMap<String, FarmProblemType> problems) {
             subjects.put(FARM_PREFIX + name, toFarmReadiness(problem));
           }
         });
-    return MemberReadiness.ofMemberWithoutReadinessReport(subjects);
+    return MemberReadiness.ofInferredValues(subjects);
   }
 
   private static Readiness toFarmReadiness(FarmProblemType problem) {

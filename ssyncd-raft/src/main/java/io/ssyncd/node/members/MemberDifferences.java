@@ -57,9 +57,9 @@ public final class MemberDifferences {
   }
 
   private static void addDifferencesOfMember(
-      MemberAddress configured, LogMember member, List<String> all) {
+      MemberAddress configured, LogMember member, List<String> differences) {
     if (!configured.text().equals(member.address())) {
-      all.add(
+      differences.add(
           member.name()
               + " has the address "
               + member.address()
@@ -67,7 +67,7 @@ public final class MemberDifferences {
               + configured.text());
     }
     if (configured.witness() != member.witness()) {
-      all.add(
+      differences.add(
           member.name()
               + (member.witness()
                   ? " is a witness, but the file lists it as a balancer"

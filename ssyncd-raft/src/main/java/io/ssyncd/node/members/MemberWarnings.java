@@ -121,10 +121,10 @@ record MemberWarnings(
   }
 
   private static boolean isLeader(
-      ClusterMemberView.MemberInfo known, List<NodeStatus.MemberStatus> members) {
+      ClusterMemberView.MemberInfo member, List<NodeStatus.MemberStatus> members) {
     return members.stream()
         .anyMatch(
-            each -> each.name().equals(known.member().name()) && "leader".equals(each.role()));
+            each -> each.name().equals(member.member().name()) && "leader".equals(each.role()));
   }
 
   /**

@@ -93,7 +93,7 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
    *     the VIP or the VIP's location is unknown
    * @return whether some records are still waiting for the VIP to be detected on this host
    */
-  boolean queueEligibleRecordsForForwarding(Duration timeSinceVipLeft) {
+  boolean queueRecordsAndCheckIfAnyAwaitVip(Duration timeSinceVipLeft) {
     long nowMs = nowMs();
     // Forward xt_recent and nftables records even after the VIP has left. Clients with a stale ARP
     // entry still reach this host's NAT rules, so these records belong to real clients. This
@@ -124,12 +124,13 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
   /** Returns the current time in the clock that timestamps this queue's records. */
   private long nowMs() {
     HostClock clock = HostClock.system();
-    return local.feed().kind().isProxy() ? clock.clusterMillis() : clock.millis();
+    return local.feed().kind().isProxy() ? clock.clusterTimeMillis() : clock.millis();
   }
 
   private SessionRecord resolveBackendConflict(
       SessionRecord record, SessionRecord replicatedRecord) {
-    return local.queryEndpoint(end -> end.source().reconcile(record, replicatedRecord), record);
+    return local.queryEndpoint(
+        end -> end.source().resolveBackendConflict(record, replicatedRecord), record);
   }
 
   Outbox recordsAwaitingAcknowledgement() {
@@ -143,7 +144,7 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
 
   void onAcknowledged(List<SessionRecord> records) {
     forwarding = true;
-    records.forEach(pending::remove);
+    records.forEach(pending::removeUnlessReplaced);
     forwarded.addAndGet(records.size());
     if (pending.size() == 0) {
       overflowing.set(false);
@@ -151,12 +152,12 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
   }
 
   @Override
-  public TableView table() {
+  public TableView replicatedState() {
     return table;
   }
 
   @Override
-  public boolean readsLabels() {
+  public boolean allMembersSupportServiceLabels() {
     return readsLabels.getAsBoolean();
   }
 

@@ -60,7 +60,7 @@ final class Outbox {
   /**
    * Removes the record from the queue, unless a different record with the same key has replaced it.
    */
-  synchronized void remove(SessionRecord record) {
+  synchronized void removeUnlessReplaced(SessionRecord record) {
     if (records.remove(record.key(), record)) {
       bytes -= estimateBytes(record);
     }
@@ -89,7 +89,7 @@ final class Outbox {
   synchronized void removeIfNotNewerThan(SessionKey key, long usedMs) {
     SessionRecord queued = records.get(key);
     if (queued != null && queued.usedMs() <= usedMs) {
-      remove(queued);
+      removeUnlessReplaced(queued);
     }
   }
 

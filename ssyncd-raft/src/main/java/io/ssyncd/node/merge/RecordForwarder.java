@@ -116,7 +116,7 @@ final class RecordForwarder {
         }
         taken.add(record);
       } catch (IllegalArgumentException e) {
-        queue.recordsAwaitingAcknowledgement().remove(record);
+        queue.recordsAwaitingAcknowledgement().removeUnlessReplaced(record);
         log.error("{}: A session cannot be encoded and is not forwarded: {}", name, e.getMessage());
       }
     }

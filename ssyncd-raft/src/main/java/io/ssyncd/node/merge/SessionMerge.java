@@ -104,7 +104,7 @@ public final class SessionMerge implements StatusPart, TableListener {
   }
 
   public void onFeedOpened(LocalFeed local) {
-    if (local.source().supportsStandby()) {
+    if (local.source().canReportChangesOnFollower()) {
       FeedForwardingQueue queue =
           new FeedForwardingQueue(
               local, table, readsLabels, this::onLocalRecordQueuedForForwarding);
@@ -140,17 +140,17 @@ public final class SessionMerge implements StatusPart, TableListener {
 
   private void scheduleForwarding() {
     if (sendScheduled.compareAndSet(false, true)) {
-      threads.sender().execute(this::forwardPending);
+      threads.sender().execute(this::forwardPendingRecordsToLeader);
     }
   }
 
-  private void forwardPending() {
+  private void forwardPendingRecordsToLeader() {
     sendScheduled.set(false);
     Duration vipGone = timeSinceVipLeft();
     String leader = raft.status().leader();
     boolean waiting = false;
     for (RecordForwarder forwarder : forwarders.values()) {
-      waiting |= forwarder.queue().queueEligibleRecordsForForwarding(vipGone);
+      waiting |= forwarder.queue().queueRecordsAndCheckIfAnyAwaitVip(vipGone);
       if (leader != null) {
         forwarder.sendNextBatchToLeader(leader);
       }
@@ -265,7 +265,9 @@ public final class SessionMerge implements StatusPart, TableListener {
 
   private CompletableFuture<Boolean> mergeForwardedRecordsIfLeader(List<SessionRecord> records) {
     LeaderFeeds feeds = leading.get();
-    return feeds == null ? CompletableFuture.completedFuture(false) : feeds.merge(records);
+    return feeds == null
+        ? CompletableFuture.completedFuture(false)
+        : feeds.commitAndWriteForwardedRecords(records);
   }
 
   @Override

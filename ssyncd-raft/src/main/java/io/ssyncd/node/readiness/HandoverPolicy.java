@@ -48,7 +48,7 @@ public final class HandoverPolicy {
   private final Backoff pause;
 
   /** This member's current readiness problems, by affected resource, such as a farm. */
-  private final Map<String, Problem> problems = new HashMap<>();
+  private final Map<String, ReadinessProblem> problems = new HashMap<>();
 
   /**
    * For each farm or other resource, the number of consecutive handovers after which this member's
@@ -60,7 +60,7 @@ public final class HandoverPolicy {
    * The readiness problems that this member had when it last handed leadership over. They are kept
    * to check afterwards whether stepping down resolved them.
    */
-  private final Map<String, Problem> atHandover = new HashMap<>();
+  private final Map<String, ReadinessProblem> atHandover = new HashMap<>();
 
   /**
    * This member's readiness, without the problems that have repeatedly appeared only while it was
@@ -73,7 +73,7 @@ public final class HandoverPolicy {
   private long handoverNanos;
   private long nowNanos;
 
-  private record Problem(int severityLevel, long sinceNanos) {}
+  private record ReadinessProblem(int severityLevel, long sinceNanos) {}
 
   /**
    * Counts consecutive handovers after which a problem of this member improved, which suggests that
@@ -119,7 +119,7 @@ public final class HandoverPolicy {
         (subject, its) ->
             problems.merge(
                 subject,
-                new Problem(MemberReadinessRanking.severity(its), now),
+                new ReadinessProblem(MemberReadinessRanking.severity(its), now),
                 (before, next) -> before.severityLevel() == next.severityLevel() ? before : next));
     if (now - handoverNanos >= 2 * STABLE.toNanos()) {
       pause.reset();
@@ -136,7 +136,7 @@ public final class HandoverPolicy {
     }
     futile.forEach(
         (subject, its) -> {
-          Problem problem = problems.get(subject);
+          ReadinessProblem problem = problems.get(subject);
           if (its.handoverCount() >= MAX_FUTILE_HANDOVERS
               && problem != null
               && problem.severityLevel() == its.severityAsLeader()
@@ -150,7 +150,7 @@ public final class HandoverPolicy {
   private void recordProblemsThatEasedAfterHandover() {
     atHandover.forEach(
         (subject, before) -> {
-          Problem now = problems.get(subject);
+          ReadinessProblem now = problems.get(subject);
           ProblemCausedByLeading earlier = futile.remove(subject);
           if (now == null || now.severityLevel() < before.severityLevel()) {
             int times =
@@ -222,12 +222,12 @@ public final class HandoverPolicy {
   }
 
   private boolean hasProblemLastedForHoldDownTime(String problemSubject) {
-    Problem problem = problems.get(problemSubject);
+    ReadinessProblem problem = problems.get(problemSubject);
     return problem != null && nowNanos - problem.sinceNanos() >= holdDownNanos;
   }
 
   /** Records that a handover starts, and returns the minimum pause before the next handover. */
-  public Duration onHandoverStarted() {
+  public Duration recordHandoverAndGetNextDelay() {
     handoverNanos = nowNanos;
     atHandover.putAll(problems);
     return pause.nextDelay();

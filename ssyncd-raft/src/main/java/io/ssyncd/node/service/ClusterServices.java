@@ -108,7 +108,7 @@ public final class ClusterServices {
    * {@link ClusterService#promoted}.
    */
   public CompletableFuture<Void> notifyPromoted(LeaderTerm leaderTerm) {
-    return runOnAll(service -> notifyPromoted(service, leaderTerm));
+    return runOnAllServices(service -> notifyPromoted(service, leaderTerm));
   }
 
   /**
@@ -131,12 +131,13 @@ public final class ClusterServices {
       ReplicatedLog raft, String successor) {
     return services.isEmpty()
         ? raft.transfer(successor)
-        : runOnAll(service -> service.beforeTransfer(successor))
+        : runOnAllServices(service -> service.beforeTransfer(successor))
             .thenCompose(ready -> raft.transfer(successor))
-            .thenCompose(led -> runOnAll(service -> service.afterTransfer(successor)));
+            .thenCompose(led -> runOnAllServices(service -> service.afterTransfer(successor)));
   }
 
-  private CompletableFuture<Void> runOnAll(Function<ClusterService, CompletionStage<Void>> step) {
+  private CompletableFuture<Void> runOnAllServices(
+      Function<ClusterService, CompletionStage<Void>> step) {
     return CompletableFuture.allOf(
         services.values().stream()
             .map(service -> step.apply(service).toCompletableFuture())
@@ -153,7 +154,7 @@ public final class ClusterServices {
     try {
       var unused =
           service
-              .promoted(leaderTerm.epoch(), leaderTerm)
+              .promoted(leaderTerm.firstEntryIndex(), leaderTerm)
               .whenComplete(
                   (ready, error) -> {
                     if (error == null) {

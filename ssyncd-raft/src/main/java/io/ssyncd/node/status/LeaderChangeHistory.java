@@ -81,15 +81,15 @@ public final class LeaderChangeHistory {
     stateIsFromCurrentTerm = !isServing(state);
   }
 
-  private void recordPromotionTimes(@Nullable NodeState state, long now) {
+  private void recordPromotionTimes(@Nullable NodeState state, long nowNanos) {
     if (!isServing(state)) {
       stateIsFromCurrentTerm = true;
       return;
     }
-    if (!stateIsFromCurrentTerm && now - atNanos < statusMaxAge.toNanos()) {
+    if (!stateIsFromCurrentTerm && nowNanos - atNanos < statusMaxAge.toNanos()) {
       return;
     }
-    long since = (now - atNanos) / 1_000_000;
+    long since = (nowNanos - atNanos) / 1_000_000;
     LeaderChange change = changes.removeLast();
     Long verified = change.verifiedMs() == null ? (Long) since : change.verifiedMs();
     boolean ingests = state == NodeState.INGESTING;

@@ -85,7 +85,7 @@ public final class MemberStatusPublisher {
             startedMs,
             FarmHealth.of(readiness),
             configurationDigests(),
-            purged.indexOfLastPurgeErasedFromDisk(),
+            purged.lastCompactedPurgeIndex(),
             digests.ownDigest(),
             gate.supportedFormats(),
             backendStates(),

@@ -42,7 +42,7 @@ public final class ReadinessMonitor {
   private static final Duration MAX_AGE = Duration.ofSeconds(3);
 
   private final NodeConfig config;
-  private final Inputs inputs;
+  private final ReadinessSources inputs;
   private volatile NodeConfig.Materialise standbySyncConfig;
   private volatile ComputedReadiness result;
 
@@ -55,7 +55,7 @@ public final class ReadinessMonitor {
    * @param caughtUp whether the member has applied the committed log once since its start
    * @param vipReadiness whether keepalived would give the VIP to this member
    */
-  public record Inputs(
+  public record ReadinessSources(
       ReplicatedLog raft,
       TableView table,
       TableLimits limits,
@@ -70,7 +70,7 @@ public final class ReadinessMonitor {
       BooleanSupplier caughtUp,
       StandbyProxyMarker marker) {}
 
-  public ReadinessMonitor(NodeConfig config, Inputs inputs) {
+  public ReadinessMonitor(NodeConfig config, ReadinessSources inputs) {
     this.config = config;
     this.inputs = inputs;
     this.standbySyncConfig = config.materialise();
@@ -138,9 +138,9 @@ public final class ReadinessMonitor {
   }
 
   private static void addSubjectUnlessReady(
-      Map<String, Readiness> to, String subject, Readiness its) {
-    if (its.state() != Readiness.State.READY) {
-      to.put(subject, its);
+      Map<String, Readiness> to, String subject, Readiness subjectReadiness) {
+    if (subjectReadiness.state() != Readiness.State.READY) {
+      to.put(subject, subjectReadiness);
     }
   }
 
@@ -164,16 +164,13 @@ public final class ReadinessMonitor {
           local
               .readiness()
               .evaluate(
-                  setup,
-                  inputs.table(),
-                  local.sink().countRecordsBelongingInSink(counts),
-                  nowNanos);
+                  setup, inputs.table(), local.sink().countRecordsForThisSink(counts), nowNanos);
       subjects.put(
-          WarningSubjects.ofFeed(feed), own.worseOf(checkHostHasSameSetupFeaturesAsPeers(local)));
+          WarningSubjects.ofFeed(feed), own.worseOf(checkForSetupThatOnlyPeersHave(local)));
     }
   }
 
-  private Readiness checkHostHasSameSetupFeaturesAsPeers(LocalFeed local) {
+  private Readiness checkForSetupThatOnlyPeersHave(LocalFeed local) {
     for (Map.Entry<String, Boolean> part : new TreeMap<>(local.optionalHostFeatures()).entrySet()) {
       Optional<String> other =
           part.getValue()
@@ -221,7 +218,7 @@ public final class ReadinessMonitor {
             .isPresent();
     long records = 0;
     for (LocalFeed local : inputs.feeds().activeFeeds()) {
-      records += local.standbyController().countOverdueRecords(nowNanos);
+      records += local.standbyController().countRecordsOverdueInForwarding(nowNanos);
     }
     return records == 0 || !leaderMerges
         ? Readiness.READY

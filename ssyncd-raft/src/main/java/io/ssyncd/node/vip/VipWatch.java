@@ -16,8 +16,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Tracks whether this host holds a VIP. It checks the network interfaces if the addresses are
- * configured, and otherwise relies on keepalived's notifications. One thread calls {@link #poll};
- * any thread may call the other methods.
+ * configured, and otherwise relies on keepalived's notifications. One thread calls {@link
+ * #refreshLocationAndCheckIfChanged}; any thread may call the other methods.
  */
 public final class VipWatch {
   private static final Logger log = LoggerFactory.getLogger(VipWatch.class);
@@ -122,7 +122,7 @@ public final class VipWatch {
    *
    * @return whether the location changed
    */
-  boolean poll() {
+  boolean refreshLocationAndCheckIfChanged() {
     Location before = location;
     if (!addresses.isEmpty()) {
       updateLocationFromInterfaces();

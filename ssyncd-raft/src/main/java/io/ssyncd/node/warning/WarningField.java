@@ -50,7 +50,7 @@ public enum WarningField {
     return key;
   }
 
-  String meaning() {
+  String description() {
     return meaning;
   }
 

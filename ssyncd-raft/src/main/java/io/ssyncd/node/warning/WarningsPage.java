@@ -64,7 +64,7 @@ public final class WarningsPage {
         .append("\n-->\n")
         .append(INTRODUCTION);
     for (WarningField field : WarningField.values()) {
-      appendRow(page, field.key(), formatWarningCodesWithField(field), field.meaning());
+      appendRow(page, field.key(), formatWarningCodesWithField(field), field.description());
     }
     for (WarningTopic topic : WarningTopic.values()) {
       page.append("\n## ")

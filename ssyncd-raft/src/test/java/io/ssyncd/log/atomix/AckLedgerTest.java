@@ -235,7 +235,7 @@ class AckLedgerTest {
    * Compaction deleted two log segments, but only the deletion of the second one reached the disk.
    */
   @Test
-  void deletesCompactedSegmentThatReappears() throws Exception {
+  void deletesObsoleteLogSegmentLeftBehindByCrash() throws Exception {
     Path first = directory.resolve("ssyncd-1.log");
     byte[] content;
     try (StandaloneRaftServer server = open()) {
@@ -279,7 +279,7 @@ class AckLedgerTest {
   }
 
   @Test
-  void rollsOverToNewSegmentAndDeletesItOnTruncation() throws Exception {
+  void truncatingLogDeletesSegmentsBeyondItsNewEnd() throws Exception {
     int perRound = 2_000;
     try (StandaloneRaftServer server = open()) {
       for (int round = 0; round < 30; round++) {

@@ -218,7 +218,7 @@ class DamagedFilesTest {
   }
 
   @Test
-  void createsMembershipCopyInDirectoryOfEarlierRelease() throws Exception {
+  void createsMissingBackupOfMembershipFileOnStart() throws Exception {
     Path dataDirectory = copy(0);
     byte[] copy = Files.readAllBytes(dataDirectory.resolve("configuration"));
     Files.delete(dataDirectory.resolve("configuration"));
@@ -228,7 +228,7 @@ class DamagedFilesTest {
 
   /** Regression test: the exception neither said that the start was refused nor suggested a fix. */
   @Test
-  void reportsUnwritableMembershipCopy() throws Exception {
+  void refusesToStartWhenMembershipBackupCannotBeWritten() throws Exception {
     Path dataDirectory = copy(0);
     Files.delete(dataDirectory.resolve("configuration"));
     Files.createDirectory(dataDirectory.resolve("configuration.new"));

@@ -86,7 +86,7 @@ class FollowerStallTest {
    * rejected all further appends.
    */
   @Test
-  void preallocationDoesNotZeroSegmentRecreatedAfterTruncation() throws Exception {
+  void followerKeepsAppendingAfterTruncationAtSegmentBoundary() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       assertAppendedUpTo(server.append("A", 1, 0, 0, entries(1, 11, LARGE_BYTES)), 11);
       assertThat(directory.resolve("ssyncd-2.log")).exists();
@@ -201,7 +201,7 @@ class FollowerStallTest {
       AtomicReference<Long> next = new AtomicReference<>();
       runOnRaftThread(server, () -> next.set(member.getLogReader().next().index()));
       assertThat(next).hasValue(11L);
-      replaced.deleteRenamed();
+      replaced.deleteCompactedSegmentFiles();
       assertThat(directory.resolve("ssyncd-1.log.replaced")).doesNotExist();
     }
   }

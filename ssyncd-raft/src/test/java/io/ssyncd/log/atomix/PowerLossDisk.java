@@ -21,7 +21,7 @@ import java.util.concurrent.locks.LockSupport;
  * copied. After a power loss, each unsynced page survives or not at random, and so do the unsynced
  * directory changes, because the operating system writes in any order.
  */
-public final class PowerLossDisk implements LogSyncer.Disk {
+public final class PowerLossDisk implements LogSyncer.FsyncTarget {
   private static final String LOG = "*.log";
   private static final String ALL_BUT_LOG = "*[!g]";
   private static final int PAGE_BYTES = 4096;
@@ -47,7 +47,7 @@ public final class PowerLossDisk implements LogSyncer.Disk {
   }
 
   /** Simulates a sync by copying the file to the directory that survives a power loss. */
-  private final class CopyOnSync implements SegmentFileSyncer.FileSync {
+  private final class CopyOnSync implements SegmentFileSyncer.FsyncOperations {
     @Override
     public void syncFile(Path file) throws IOException {
       if (trackingSyncs) {

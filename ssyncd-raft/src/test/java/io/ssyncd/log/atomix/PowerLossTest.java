@@ -42,7 +42,7 @@ public class PowerLossTest {
   private final Map<String, ShadowDisk> disks = new ConcurrentHashMap<>();
 
   /** A simulated disk that copies the log segments on each sync, until the power is cut. */
-  private static final class ShadowDisk implements LogSyncer.Disk {
+  private static final class ShadowDisk implements LogSyncer.FsyncTarget {
     private final Path live;
     private final Path shadow;
     private final SegmentFileSyncer disk;

@@ -30,7 +30,7 @@ public class SlowDiskTest {
   @TempDir Path directory;
   private final Map<String, SlowDisk> disks = new ConcurrentHashMap<>();
 
-  private static final class SlowDisk implements LogSyncer.Disk {
+  private static final class SlowDisk implements LogSyncer.FsyncTarget {
     final AtomicInteger syncs = new AtomicInteger();
     volatile boolean slow;
 

@@ -110,7 +110,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
   }
 
   /** Creates a server without {@link GuardedProtocol} that syncs through the given test disk. */
-  StandaloneRaftServer(Path directory, Duration election, LogSyncer.Disk disk)
+  StandaloneRaftServer(Path directory, Duration election, LogSyncer.FsyncTarget disk)
       throws LogRefusedException, TimeoutException {
     this(directory, election, disk, false);
   }
@@ -121,7 +121,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
     return new StandaloneRaftServer(directory, election, disk(directory), true);
   }
 
-  private static LogSyncer.Disk disk(Path directory) {
+  private static LogSyncer.FsyncTarget disk(Path directory) {
     return new SegmentFileSyncer(directory, LogFiles.PREFIX);
   }
 
@@ -130,7 +130,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
    *     its own
    */
   private StandaloneRaftServer(
-      Path directory, Duration election, LogSyncer.Disk disk, boolean guarded)
+      Path directory, Duration election, LogSyncer.FsyncTarget disk, boolean guarded)
       throws LogRefusedException, TimeoutException {
     Map<String, LogConfig.MemberAddress> members = Map.of("A", NOWHERE, "B", NOWHERE, "C", NOWHERE);
     config =
@@ -385,7 +385,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
 
   public void tick() throws TimeoutException {
     new ServerThread(context)
-        .runAndWait(taker::finalizeOrStartSnapshotIfDue, Duration.ofSeconds(10));
+        .runAndWait(taker::finishPendingSnapshotOrStartIfDue, Duration.ofSeconds(10));
   }
 
   public void heartbeat(String leader, long term) throws Exception {

@@ -32,7 +32,7 @@ class AtomicFileTest {
   }
 
   @Test
-  void replacesTheFileWithAPrivateOneUnderEverySyncPolicy() throws IOException {
+  void replacedFileIsAccessibleOnlyToOwnerInEveryFsyncMode() throws IOException {
     for (FsyncMode sync : FsyncMode.values()) {
       AtomicFile.replace(file, temporary, sync.name().getBytes(UTF_8), sync);
       assertThat(file).hasContent(sync.name());

@@ -79,7 +79,7 @@ class ChildProcessTest {
   @Test
   void closeDoesNotKillProcessAfterLeaveRunningWasCalled() throws Exception {
     ChildProcess child = shell("exec cat").trackDescendants().start();
-    child.leaveRunning();
+    child.disableAutomaticKill();
     child.killAfter(Duration.ZERO);
     child.close();
     child.process().getOutputStream().close();

@@ -20,14 +20,14 @@ class CancellableTaskTest {
 
   @Test
   void expiredTaskFailsWithATimeout() {
-    task.cancelWithTimeout("too long");
+    task.cancelAsTimedOut("too long");
     assertThat(task.isCancelled()).isFalse();
     assertFailsWith(TimeoutException.class);
   }
 
   @Test
   void taskStoppedAfterExpiryCountsAsCancelled() {
-    task.cancelWithTimeout("too long");
+    task.cancelAsTimedOut("too long");
     task.cancel();
     assertThat(task.isCancelled()).isTrue();
     assertFailsWith(InterruptedException.class);

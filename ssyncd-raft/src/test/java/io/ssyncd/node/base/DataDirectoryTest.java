@@ -17,10 +17,10 @@ class DataDirectoryTest {
   void openCreatesAndLocksTheDirectory() throws Exception {
     Path made = directory.resolve("a/b");
     try (DataDirectory first = DataDirectory.open(made, "prod", "lb1", false)) {
-      assertThat(first.readUpToDateAtMs()).isEmpty();
+      assertThat(first.readLastUpToDateTimeMs()).isEmpty();
       first.saveUpToDatePosition(System.currentTimeMillis(), 7);
-      assertThat(first.readUpToDateAtMs()).isPresent();
-      assertThat(first.readUpToDateIndex()).isEqualTo(7);
+      assertThat(first.readLastUpToDateTimeMs()).isPresent();
+      assertThat(first.readLastUpToDateLogIndex()).isEqualTo(7);
       assertThatExceptionOfType(LogRefusedException.class)
           .isThrownBy(() -> DataDirectory.open(made, "prod", "lb1", false))
           .withMessageContaining(made.toString())

@@ -123,7 +123,7 @@ class LeaderClockOffsetTest {
   }
 
   @Test
-  void remembersTheFormerLeadersClockAcrossClockSteps() {
+  void adjustsOffsetToFormerLeaderWhenLocalClockJumps() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     advanceClocks(Duration.ofHours(1));
     // The former leader returns as a follower, with its clock corrected.

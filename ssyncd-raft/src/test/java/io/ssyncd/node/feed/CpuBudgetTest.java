@@ -14,7 +14,7 @@ class CpuBudgetTest {
   private static final long SECOND = 1000 * MS;
 
   @Test
-  void blocksUntilCpuUsageFallsToTheAllowedShare() {
+  void delaysNextTaskUntilCpuUsageIsWithinBudget() {
     CpuBudget budget = new CpuBudget(10);
     long now = System.nanoTime();
     assertThat(budget.mayStartNextTask(now)).isTrue();

@@ -27,7 +27,7 @@ class FollowerTrafficDetectorTest {
     if (busy) {
       pound.eventCount.incrementAndGet();
     }
-    traffic.tick(false, List.of(feed));
+    traffic.sampleTrafficAndUpdateWarning(false, List.of(feed));
   }
 
   @Test
@@ -39,7 +39,7 @@ class FollowerTrafficDetectorTest {
     simulateWindow(true);
     assertThat(traffic.warning()).isNotNull();
     assertThat(traffic.warning().text()).contains("f1");
-    traffic.tick(true, List.of(feed));
+    traffic.sampleTrafficAndUpdateWarning(true, List.of(feed));
     assertThat(traffic.warning()).isNull();
   }
 

@@ -30,7 +30,7 @@ class ForwardedSessionWriteThrottleTest {
   }
 
   @Test
-  void allowsInitialBurstOfWritesThenThrottlesUntilProxyTrafficStops() {
+  void throttlesWritesToBusyProxyAfterInitialBurst() {
     for (int second = 1; second <= 10; second++) {
       assertThat(allows(second * 1_000L, second)).isTrue();
     }

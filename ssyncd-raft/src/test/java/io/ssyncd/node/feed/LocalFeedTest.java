@@ -84,7 +84,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void partialWriteWarningClearsWhenAllEarlierSessionsAreDeletedOrUpdated() {
+  void warningAboutRejectedSessionsClearsOnceTheyAreReplaced() {
     applyBatch(new Mutation.Delete(session("old", 1).key()));
     assertThat(warnings()).containsExactly("sink-partial");
     // The client of the rejected session returns and is assigned an enabled backend.
@@ -123,10 +123,10 @@ class LocalFeedTest {
   }
 
   @Test
-  void resetAfterFailedWriteClearsWarningButStillRequiresNewWrite() {
+  void clearingWriteFailureWarningKeepsRetryPending() {
     feed.health().onWriteFailed(this, "no such file");
     assertThat(warnings()).containsExactly("sink-failed");
-    feed.health().resetIfInState(SinkState.FAILED);
+    feed.health().resetToIdleIfInState(SinkState.FAILED);
     assertThat(warnings()).isEmpty();
     assertThat(feed.sink().needsWrite()).isTrue();
   }
@@ -145,7 +145,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void manualWriteDuringPromotionDoesNotChangeReportedWriteState() throws Exception {
+  void manualWriteDoesNotDisturbStatusOfConcurrentRestore() throws Exception {
     CountDownLatch first = new CountDownLatch(1);
     CountDownLatch second = new CountDownLatch(1);
     pound.gate = first;
@@ -200,7 +200,7 @@ class LocalFeedTest {
    * in between must still update the sink state.
    */
   @Test
-  void manualWriteUpdatesReportedStateAfterPromotionWriteWasAborted() {
+  void manualWriteUpdatesStatusAfterAbortedRestore() {
     assertThat(write(feed, () -> false, FeedWriter.WriteTrigger.PROMOTION).result())
         .failsWithin(AWAIT_TIMEOUT);
     assertThat(state()).isEqualTo("IDLE");

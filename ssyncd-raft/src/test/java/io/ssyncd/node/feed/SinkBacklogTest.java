@@ -33,7 +33,7 @@ class SinkBacklogTest {
   @Test
   void backlogDuringAWriteCountsRemainingAndNewRecords() {
     SinkBacklog.CountersAtWriteStart unused = backlog.onWriteStarted(0);
-    backlog.addChanges(5);
+    backlog.addChangedRecordCount(5);
 
     assertThat(backlog.readiness(TOTAL, OptionalLong.of(100), 0).backlog()).isEqualTo(105);
   }
@@ -41,7 +41,7 @@ class SinkBacklogTest {
   @Test
   void sinkThatLosesItsContentsDuringAWriteNeedsAnotherWrite() {
     SinkBacklog.CountersAtWriteStart write = backlog.onWriteStarted(0);
-    backlog.onContentsLost();
+    backlog.markAllRecordsUnwritten();
     backlog.onWriteSucceeded(write, 0, 0);
     backlog.onWriteEnded();
     assertThat(readinessAt(0).state()).isEqualTo(Readiness.State.CATCHING_UP);
@@ -53,13 +53,13 @@ class SinkBacklogTest {
   @Test
   void largeBacklogIsReportedImmediatelyAndSmallOneOnlyIfItPersists() {
     write(0, 0);
-    backlog.addChanges(6_000);
+    backlog.addChangedRecordCount(6_000);
     assertThat(readinessAt(0)).isEqualTo(Readiness.READY);
     assertThat(readinessAt(2 * SECOND).backlog()).isEqualTo(6_000);
 
     write(0, 0);
     assertThat(readinessAt(3 * SECOND)).isEqualTo(Readiness.READY);
-    backlog.addChanges(24_000);
+    backlog.addChangedRecordCount(24_000);
     assertThat(readinessAt(3 * SECOND).backlog()).isEqualTo(24_000);
   }
 

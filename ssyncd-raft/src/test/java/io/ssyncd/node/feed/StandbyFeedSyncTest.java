@@ -53,10 +53,10 @@ class StandbyFeedSyncTest {
     assertThat(feed.countUnwrittenLogEntries()).isZero();
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
 
-    feed.onEmptied(Set.of(), later);
+    feed.onLocalRecordsLost(Set.of(), later);
     assertThat(feed.countUnwrittenLogEntries()).isZero();
-    feed.onEmptied(Set.of(Scope.farm("f1")), later);
-    feed.onEmptied(Set.of(Scope.farm("f1")), later);
+    feed.onLocalRecordsLost(Set.of(Scope.farm("f1")), later);
+    feed.onLocalRecordsLost(Set.of(Scope.farm("f1")), later);
     assertThat(feed.countUnwrittenLogEntries()).isEqualTo(1);
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
     assertThat(feed.isInitialSyncOverdue(later + LONG.toNanos() + 1, LONG)).isTrue();

@@ -98,7 +98,7 @@ class HistoryScanTest {
   }
 
   @Test
-  void historyOmitsFirstBatchInCompactedLogIfNextBatchHasNewerEpoch() {
+  void historyOmitsStaleBatchAtStartOfCompactedLog() {
     scan.restartScanAtIndex(100);
     sequence = 5;
     processBatch(101, 50, put(1, 10));
@@ -160,7 +160,7 @@ class HistoryScanTest {
         new Entry.Batch("lb1", 1, 1, List.of(put(1, 1), new Mutation.Put(session(OTHER, 1, 1)))));
 
     assertThat(every.buildHistories()).hasSize(1);
-    assertThat(every.isTruncated()).isTrue();
+    assertThat(every.isResultTruncated()).isTrue();
   }
 
   /**
@@ -202,7 +202,7 @@ class HistoryScanTest {
   }
 
   @Test
-  void sessionKeepsItsOriginWhenItsKeyIsMigratedToStableIds() {
+  void sessionKeepsItsHistoryWhenItsKeyFormatChanges() {
     scan = aliasedScan(1, LABELLED);
     openEpoch(1);
     processBatch(2, 1, put(1, 10));
@@ -220,7 +220,7 @@ class HistoryScanTest {
   }
 
   @Test
-  void historyOmitsDeletionOfPreMigrationKeyWhenLogWasCompacted() {
+  void historyDoesNotShowKeyFormatChangeAsDeletion() {
     scan = aliasedScan(100, LABELLED);
     sequence = 41;
     processBatch(120, 7, labelled(1, 10));

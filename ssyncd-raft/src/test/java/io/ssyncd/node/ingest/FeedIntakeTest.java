@@ -31,7 +31,7 @@ class FeedIntakeTest {
   }
 
   private boolean drainOneBatch(FeedIntake intake) {
-    limits.beginBatch();
+    limits.resetCountsForNewBatch();
     return intake.drainInto(new BatchBuilder(), limits, kind -> true);
   }
 

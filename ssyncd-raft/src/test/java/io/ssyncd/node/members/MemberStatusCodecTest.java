@@ -132,7 +132,7 @@ class MemberStatusCodecTest {
           + "000000039f0000000000000166310500050266316162";
 
   @Test
-  void firstReleaseMessageListsNoAdditionalRecordFormats() {
+  void decodesStatusMessageOfFirstRelease() {
     byte[] bytes = HexFormat.of().parseHex(FIRST_RELEASE_MESSAGE);
     MemberStatusMessage read = MemberStatusCodec.decode(bytes);
     assertThat(read.supportedFormats()).isEmpty();

@@ -19,10 +19,10 @@ class ReadinessCodecTest {
               "http filling", Readiness.catchingUp("filling", 24_000, Duration.ofMillis(4_800)),
               "http deaf", Readiness.notReplicating("deaf"),
               "http refusing", Readiness.notReady("geändert"),
-              "http absent", Readiness.unavailable("not started").asDeliberate(),
+              "http absent", Readiness.unavailable("not started").asIntendedByOperator(),
               "nft", Readiness.unavailable("no map"),
               "dataset www", Readiness.unavailable("it cannot go live"),
-              "recent", Readiness.unavailable("migrating").asDeliberate(),
+              "recent", Readiness.unavailable("migrating").asIntendedByOperator(),
               "cluster", Readiness.unavailable("cut")));
 
   private static MemberReadiness roundTrip(MemberReadiness readiness) {
@@ -53,7 +53,7 @@ class ReadinessCodecTest {
   }
 
   @Test
-  void convertsReadinessToTheFarmHealthOfOlderReleases() {
+  void convertsReadinessToFormatOfOlderReleases() {
     assertThat(FarmHealth.of(MIXED).problems())
         .isEqualTo(
             Map.of(
@@ -65,7 +65,7 @@ class ReadinessCodecTest {
   }
 
   @Test
-  void convertsFarmHealthOfOlderReleasesToReadiness() {
+  void readsReadinessFromFormatOfOlderReleases() {
     MemberReadiness read = FarmHealth.of(MIXED).toReadiness();
 
     assertThat(read.reported()).isFalse();

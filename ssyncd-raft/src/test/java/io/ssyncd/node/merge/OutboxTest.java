@@ -19,9 +19,9 @@ class OutboxTest {
   }
 
   @Test
-  void acknowledgingAnOlderStateKeepsTheNewerOne() {
+  void acknowledgingOldSessionVersionKeepsNewerVersionQueued() {
     assertThat(outbox.put(session("a", 2))).isTrue();
-    outbox.remove(session("a", 1));
+    outbox.removeUnlessReplaced(session("a", 1));
     outbox.removeIfNotNewerThan(session("a", 0).key(), 1);
     assertThat(outbox.putIfNewer(session("a", 1))).isTrue();
     assertThat(outbox.peek(9)).containsExactly(session("a", 2));

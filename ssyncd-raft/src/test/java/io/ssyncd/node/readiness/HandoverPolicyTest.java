@@ -45,7 +45,7 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void leaderHandsOverImmediatelyIfProblemPredatesElection() {
+  void leaderHandsOverImmediatelyIfAlreadyUnhealthyWhenElected() {
     HandoverPolicy policy = policy(true);
     policy.recordOwnReadinessAndRole(member(READY, DEAD), false, 0);
     policy.recordOwnReadinessAndRole(member(FILLING, DEAD), true, 10 * SECOND);
@@ -62,14 +62,14 @@ class HandoverPolicyTest {
 
   @Test
   void leaderRestoringSessionsDoesNotHandOverToMemberWithoutStandbySync() {
-    MemberReadiness onPromotion = member(FILLING.asDeliberate(), READY);
+    MemberReadiness onPromotion = member(FILLING.asIntendedByOperator(), READY);
 
     assertThat(leaderWith(member(FILLING, READY), true).shouldHandOverNowTo(onPromotion)).isFalse();
     assertThat(leaderWith(member(DEAD, READY), true).shouldHandOverNowTo(onPromotion)).isTrue();
   }
 
   @Test
-  void leaderHandsOverOnlyForMissingSessionEventsIfVipIsIndependentOfLeader() {
+  void withoutTrackFileOnlyMissingSessionEventsCauseHandover() {
     assertThat(leaderWith(member(DEAD, READY), false).shouldHandOverNowTo(GOOD)).isFalse();
     assertThat(leaderWith(member(DEAF, READY), false).shouldHandOverNowTo(GOOD)).isTrue();
   }
@@ -170,7 +170,7 @@ class HandoverPolicyTest {
                             following.get(a), following.get(b)))
                 .orElse(leader);
         if (successor != leader && now >= notBefore[leader]) {
-          notBefore[leader] = now + policy.onHandoverStarted().toNanos();
+          notBefore[leader] = now + policy.recordHandoverAndGetNextDelay().toNanos();
           previousLeader = leader;
           handoverNanos = now;
           leader = successor;

@@ -16,7 +16,7 @@ class MemberReadinessRankingTest {
   static final Readiness REFUSING = Readiness.notReady("refusing");
   static final Readiness FILLING = Readiness.catchingUp("filling", 25_000, Duration.ofSeconds(5));
   static final List<Readiness> ALL =
-      List.of(Readiness.READY, FILLING, REFUSING, DEAF, DEAD, DEAD.asDeliberate());
+      List.of(Readiness.READY, FILLING, REFUSING, DEAF, DEAD, DEAD.asIntendedByOperator());
   static final MemberReadiness GOOD = member(Readiness.READY, Readiness.READY);
 
   static MemberReadiness member(Readiness farm, Readiness maps) {
@@ -24,7 +24,7 @@ class MemberReadinessRankingTest {
   }
 
   @Test
-  void rankingIsAStrictPartialOrderConsistentWithSuccessorOrder() {
+  void readinessRankingIsAsymmetricAndTransitive() {
     List<MemberReadiness> members = new ArrayList<>();
     ALL.forEach(farm -> ALL.forEach(maps -> members.add(member(farm, maps))));
     for (MemberReadiness a : members) {
@@ -46,7 +46,7 @@ class MemberReadinessRankingTest {
   }
 
   @Test
-  void ranksOutagesBeforeLossesBeforeBacklogs() {
+  void outageIsWorseThanSessionLossWhichIsWorseThanBacklog() {
     assertThat(
             MemberReadinessRanking.isBetter(member(DEAF, REFUSING), member(Readiness.READY, DEAD)))
         .isTrue();
@@ -64,7 +64,7 @@ class MemberReadinessRankingTest {
   }
 
   @Test
-  void neitherMemberRanksHigherIfTheyHaveOutagesInDifferentComponents() {
+  void membersWithDifferentOutagesDoNotOutrankEachOther() {
     MemberReadiness noFarm = member(DEAD, Readiness.READY);
     MemberReadiness noMaps = member(Readiness.READY, DEAD);
 
@@ -94,7 +94,7 @@ class MemberReadinessRankingTest {
 
   @Test
   void intentionalOrClusterWideProblemsDoNotDisqualifyHandoverTarget() {
-    MemberReadiness planned = member(DEAD.asDeliberate(), FILLING.asDeliberate());
+    MemberReadiness planned = member(DEAD.asIntendedByOperator(), FILLING.asIntendedByOperator());
 
     assertThat(MemberReadinessRanking.isBetter(GOOD, planned)).isFalse();
     assertThat(MemberReadinessRanking.isTargetWorseThanLeader(planned, GOOD)).isFalse();

@@ -21,14 +21,14 @@ class FormerLeaderVipRetentionTest {
   }
 
   @Test
-  void formerLeaderDoesNotKeepVipAgainAfterVipHasMovedAway() {
+  void formerLeaderDoesNotReclaimVipOnceItHasMoved() {
     assertThat(keepsVip(VipLocation.HERE, false, 0)).isTrue();
     assertThat(keepsVip(VipLocation.ELSEWHERE, false, 1)).isFalse();
     assertThat(keepsVip(VipLocation.HERE, false, 2)).isFalse();
   }
 
   @Test
-  void formerLeaderReleasesVipIfPromotedSuccessorDoesNotPreempt() {
+  void formerLeaderReleasesVipIfReadySuccessorDoesNotTakeIt() {
     assertThat(keepsVip(VipLocation.HERE, true, 0)).isTrue();
     assertThat(keepsVip(VipLocation.HERE, false, 1_000)).isTrue();
     assertThat(keepsVip(VipLocation.HERE, true, 2_000)).isTrue();
@@ -43,7 +43,7 @@ class FormerLeaderVipRetentionTest {
   }
 
   @Test
-  void formerLeaderReleasesVipOnSuccessorPromotionIfVipLocationIsUnknown() {
+  void unknownVipLocationEndsRetentionOnceSuccessorIsReady() {
     assertThat(keepsVip(VipLocation.UNKNOWN, false, 0)).isTrue();
     assertThat(keepsVip(VipLocation.UNKNOWN, true, 1)).isFalse();
   }

@@ -94,7 +94,7 @@ class TrackPolicyTest {
   }
 
   @Test
-  void memberWithoutQuorumMayTakeVipAfterTimeoutOrAfterRestoringSessions() {
+  void memberWithoutQuorumMayTakeVipAfterTimeout() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus alone = log(Role.CANDIDATE, null, false);
     assertThat(value(policy, FOLLOWER, alone, SECOND)).isEqualTo(-254);
@@ -155,7 +155,7 @@ class TrackPolicyTest {
   }
 
   @Test
-  void unreadyLeaderLeavesVipToHealthierMemberUntilPromotionTimesOut() {
+  void unreadyLeaderTemporarilyLeavesVipToHealthierMember() {
     NodeConfig.Gate strict = NodeConfig.Gate.STRICT;
     assertThat(trackValueWithProblem(strict, 100, ReadinessRank.BEST, false, SECOND)).isEqualTo(50);
     assertThat(trackValueWithProblem(strict, 100, ReadinessRank.BEHIND, true, SECOND))
@@ -190,7 +190,7 @@ class TrackPolicyTest {
   @Test
   void intentionallyDisabledReplicationDoesNotLowerVrrpPriority() {
     MemberReadiness own =
-        MemberReadiness.of(Map.of("nft", Readiness.notReady("left out").asDeliberate()));
+        MemberReadiness.of(Map.of("nft", Readiness.notReady("left out").asIntendedByOperator()));
     TrackPolicy.TrackValue ready = new TrackPolicy.TrackValue(100, "written");
     PromotionState.PromotionSnapshot verified = view(NodeState.VERIFIED, true, 0, true);
     assertThat(

@@ -35,7 +35,7 @@ class KeepalivedHealthProbeTest {
   }
 
   @Test
-  void keepalivedCountsAsHungFromVrrpQueueGrowthUntilQueueIsRead() {
+  void reportsKeepalivedAsHungWhileUnreadVrrpPacketsPileUp() {
     assertThat(problemAfterPolls(0, 832, 1664)).contains("keepalived is hung");
     assertThat(problemAfterPolls(1664)).contains("keepalived is hung");
     assertThat(problemAfterPolls(0)).isNull();

@@ -24,7 +24,7 @@ class TrackFileTest {
   @TempDir Path directory;
 
   @Test
-  void writesLatestConfiguredExitValueOnClose() throws Exception {
+  void closeWritesConfiguredShutdownValueToTrackFile() throws Exception {
     Path file = directory.resolve("ready");
     AtomicInteger atEnd = new AtomicInteger();
     TrackFile track = new TrackFile(file, atEnd::get);

@@ -139,13 +139,13 @@ class VipTest {
             },
             null);
     assertThat(watch.mayHoldVip()).isFalse();
-    assertThat(watch.poll()).isTrue();
+    assertThat(watch.refreshLocationAndCheckIfChanged()).isTrue();
     broken.set(true);
-    assertThat(watch.poll()).isFalse();
+    assertThat(watch.refreshLocationAndCheckIfChanged()).isFalse();
     assertThat(watch.mayHoldVip()).isTrue();
     assertThat(watch.warning()).isNotNull();
     broken.set(false);
-    assertThat(watch.poll()).isFalse();
+    assertThat(watch.refreshLocationAndCheckIfChanged()).isFalse();
     assertThat(watch.warning()).isNull();
   }
 

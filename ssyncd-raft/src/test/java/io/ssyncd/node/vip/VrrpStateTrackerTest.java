@@ -67,7 +67,7 @@ class VrrpStateTrackerTest {
   }
 
   @Test
-  void forgetsMasterStateFromKilledKeepalivedAfterNextCleanRestart() {
+  void forgetsStaleMasterStateAfterKeepalivedRestartsCleanly() {
     startAsMaster("VI_1", "VI_2");
     // keepalived is killed and restarted with only VI_1.
     reportState("VI_1", VrrpState.BACKUP);

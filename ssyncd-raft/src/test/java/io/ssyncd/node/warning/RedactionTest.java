@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class RedactionTest {
   @Test
-  void redactedTextOmitsGenericSubjectButStructuredFieldKeepsIt() {
+  void redactedClusterWarningNamesOnlyTheMember() {
     Map<String, String> fields = Map.of("member", "lb3", "subject", "cluster");
 
     Warning shown =

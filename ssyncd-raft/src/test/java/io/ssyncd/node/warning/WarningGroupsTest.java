@@ -50,7 +50,7 @@ class WarningGroupsTest {
   }
 
   @Test
-  void notReadyWarningIsGroupedWithCauseThatPreventsWrites() {
+  void notReadyWarningIsGroupedWithMissingTableWarning() {
     assertThat(groups("table-slow lb1 recent", "table-missing lb1 recent", "not-ready lb1 recent"))
         .containsExactly(
             List.of("table-slow lb1 recent"),

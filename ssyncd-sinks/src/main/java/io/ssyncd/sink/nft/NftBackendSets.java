@@ -63,7 +63,7 @@ final class NftBackendSets {
    * Returns the name of the nftables set that lists the map's valid backends, if that set exists
    * and is empty.
    */
-  Optional<String> findEmptySet(MapShape map, NftMaps maps) throws IOException {
+  Optional<String> findBackendSetNameIfEmpty(MapShape map, NftMaps maps) throws IOException {
     String name = setNameFor(map.name());
     Optional<MapShape> set = name == null ? Optional.empty() : maps.find(name);
     if (set.isEmpty() || findIncompatibility(set.get(), map).isPresent()) {

@@ -66,7 +66,7 @@ final class NftDesiredElements {
         put(entry.get());
       }
     }
-    recent.ifPresent(clients -> addRecentClients(clients, tally));
+    recent.ifPresent(clients -> addElementsFromXtRecentTables(clients, tally));
   }
 
   private boolean matchesMapKeyAndValueTypes(NftEntry entry) {
@@ -85,9 +85,10 @@ final class NftDesiredElements {
     byKey.put(element.key(), element);
   }
 
-  private void addRecentClients(RecentToNftConverter clients, ScopeReport.Tally tally) {
+  private void addElementsFromXtRecentTables(
+      RecentToNftConverter converter, ScopeReport.Tally tally) {
     if (!RecentToNftConverter.isAddressToMarkMap(map)) {
-      int count = clients.countEntries(cluster);
+      int count = converter.countEntries(cluster);
       String type = NftElementFormatter.formatType(map.key(), map.data());
       tally.refused(
           Reason.TYPE_DIFFERS,
@@ -98,7 +99,7 @@ final class NftDesiredElements {
       return;
     }
     int taken = 0;
-    for (NftEntry entry : clients.convert(map, cluster)) {
+    for (NftEntry entry : converter.convert(map, cluster)) {
       Element known = byKey.get(entry.key());
       boolean isLater = known == null || entry.endMs() > known.endMs();
       if (isLater && entry.usedMs() > deletedFromClusterAtMs(entry)) {
@@ -111,7 +112,7 @@ final class NftDesiredElements {
       tally.note(
           taken
               + " elements of this nftables map were converted from the entries of "
-              + clients
+              + converter
               + " (xt_recent tables named in nft.from-recent).");
     }
   }

@@ -86,7 +86,7 @@ public final class NftEndpoint implements Endpoint {
   }
 
   @Override
-  public Map<String, Boolean> optionalParts() {
+  public Map<String, Boolean> optionalHostFeatures() {
     return check.presenceOfOptionalRules();
   }
 
@@ -131,7 +131,7 @@ public final class NftEndpoint implements Endpoint {
 
   @Override
   public boolean takesIn(Scope other) {
-    return sink.convertsRecordsFrom(other);
+    return sink.isConvertedToLocalMapElements(other);
   }
 
   @Override

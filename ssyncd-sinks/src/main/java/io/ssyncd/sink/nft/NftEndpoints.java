@@ -66,7 +66,7 @@ public final class NftEndpoints implements EndpointFactory {
   public List<Warning> checkHost() {
     return new NftHostCheck(
             config, HostMaps::open, new IpForwardingSettings(Path.of("/proc/sys/net")))
-        .run();
+        .findWarnings();
   }
 
   @Override

@@ -21,11 +21,11 @@ import java.util.stream.Collectors;
  */
 record NftHostCheck(NftConfig config, MapsOpener opener, IpForwardingSettings forwarding) {
 
-  List<Warning> run() {
+  List<Warning> findWarnings() {
     List<Warning> all = new ArrayList<>();
     try (NftMaps kernel = opener.open()) {
       Set<String> names = kernel.all().stream().map(MapShape::name).collect(Collectors.toSet());
-      for (String glob : config.maps().unfit(names)) {
+      for (String glob : config.maps().findGlobsMatchingNoMap(names)) {
         all.add(
             missingMapOrSetWarning(
                 "nft.maps",

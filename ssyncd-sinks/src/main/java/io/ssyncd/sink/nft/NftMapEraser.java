@@ -55,11 +55,11 @@ final class NftMapEraser {
    * @return the number of deleted elements per map
    * @throws IOException if a map could not be cleared; thrown after all maps were tried
    */
-  SortedMap<Scope, Integer> clear(Collection<MapShape> all)
+  SortedMap<Scope, Integer> clear(Collection<MapShape> mapsToClear)
       throws IOException, InterruptedException, FencedException {
     SortedMap<Scope, Integer> removedByScope = new TreeMap<>();
     ScopeFailures failures = new ScopeFailures("map", "emptied");
-    for (MapShape map : all) {
+    for (MapShape map : mapsToClear) {
       try {
         int count = clearMap(map);
         removedByScope.put(new Scope(Kind.NFT, map.name()), count);

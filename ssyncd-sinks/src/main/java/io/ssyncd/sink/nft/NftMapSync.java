@@ -78,7 +78,7 @@ final class NftMapSync {
    * @param isValidBackend tests whether a map value is a valid backend
    * @return an upper bound on the number of elements in the map afterwards
    */
-  int writeOrDryRun(Predicate<Bytes> isValidBackend)
+  int syncMapAndEstimateElementCount(Predicate<Bytes> isValidBackend)
       throws IOException, InterruptedException, FencedException {
     NftElementWriter writer = new NftElementWriter(maps, map, order.fence(), existing);
     loadExistingElements(writer);
@@ -101,7 +101,7 @@ final class NftMapSync {
           return current == null || !shouldRemoveAfterClusterDeletion(current);
         });
     tally.removed(writer.remove(dropped));
-    writer.put(writes, !order.routine() || order.serving());
+    writer.put(writes, !order.routine() || order.mayTargetBeServingClients());
     tally
         .unchanged(writer.upToDateCount())
         .refused(

@@ -102,7 +102,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     Set<String> unmigrated = findTablesWhoseFarmStillUsesIptables();
     Readiness result = Readiness.READY;
     Set<String> expected = new TreeSet<>(mapsWithRecords);
-    expected.addAll(config.maps().unfit(selected.keySet()));
+    expected.addAll(config.maps().findGlobsMatchingNoMap(selected.keySet()));
     expected.addAll(selected.keySet());
     for (String name : expected) {
       MapShape map = selected.get(name);
@@ -115,7 +115,7 @@ final class NftReadiness implements ReadinessPoller.Check {
             Readiness.notReady(
                     "this host has not yet moved the farm from iptables to nftables: "
                         + found.reason())
-                .asDeliberate();
+                .asIntendedByOperator();
       }
       result = result.worseOf(found);
     }
@@ -124,7 +124,7 @@ final class NftReadiness implements ReadinessPoller.Check {
         result =
             result.worseOf(
                 Readiness.notReady("nft.maps does not include the replicated map " + scope.name())
-                    .asDeliberate());
+                    .asIntendedByOperator());
       }
     }
     compatibilityCheck.retainCachedResultsFor(selected.keySet());
@@ -142,7 +142,11 @@ final class NftReadiness implements ReadinessPoller.Check {
       // This map or set cannot hold sessions. That is harmless if a glob in the {@code nft.maps}
       // setting matched it by accident. Report a problem only if it has replicated records, or if
       // the setting lists its exact name.
-      return hasRecords || config.maps().unfit(selectedMapNamesExcept(map)).contains(map.name())
+      return hasRecords
+              || config
+                  .maps()
+                  .findGlobsMatchingNoMap(selectedMapNamesExcept(map))
+                  .contains(map.name())
           ? Readiness.notReady(
               "the map " + map.name() + " cannot hold sessions: " + map.objection().get())
           : Readiness.READY;
@@ -231,7 +235,7 @@ final class NftReadiness implements ReadinessPoller.Check {
   private void readRuleset() throws IOException {
     NftMaps maps = kernel == null ? opener.open() : kernel;
     kernel = maps;
-    OptionalLong current = maps.generation();
+    OptionalLong current = maps.rulesetGeneration();
     if (current.isPresent() && current.equals(generation)) {
       return;
     }
@@ -245,7 +249,9 @@ final class NftReadiness implements ReadinessPoller.Check {
         if (!rules.containsKey(table)) {
           rules.put(table, maps.rules(table));
         }
-        backends.findEmptySet(map, maps).ifPresent(set -> emptyBackendSets.put(map.name(), set));
+        backends
+            .findBackendSetNameIfEmpty(map, maps)
+            .ifPresent(set -> emptyBackendSets.put(map.name(), set));
       }
     }
     generation = current;

@@ -97,7 +97,7 @@ public final class NftSink implements SessionSink {
 
   @Override
   public Set<Scope> emptied() {
-    return written.pollMapsToRewrite();
+    return written.drainMapsNeedingRewrite();
   }
 
   @Override
@@ -132,7 +132,7 @@ public final class NftSink implements SessionSink {
    * seconds.
    */
   @Override
-  public void writeMerged(WriteOrder order, List<SessionRecord> records)
+  public void writeForwardedRecords(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
     if (order.scopes().stream().anyMatch(scope -> scope.kind() != Kind.NFT)) {
       // The request includes an xt_recent table, whose entries must first be converted to nftables
@@ -165,7 +165,7 @@ public final class NftSink implements SessionSink {
     NftDesiredElements wanted =
         new NftDesiredElements(map, order.table(), only, Optional.empty(), tally);
     return new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally)
-        .writeOrDryRun(backends.backendFilter(map, kernelMaps, tally));
+        .syncMapAndEstimateElementCount(backends.backendFilter(map, kernelMaps, tally));
   }
 
   /**
@@ -265,7 +265,8 @@ public final class NftSink implements SessionSink {
     }
     NftMapSync write =
         new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally);
-    long elements = write.writeOrDryRun(backends.backendFilter(map, kernelMaps, tally));
+    long elements =
+        write.syncMapAndEstimateElementCount(backends.backendFilter(map, kernelMaps, tally));
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
@@ -371,8 +372,8 @@ public final class NftSink implements SessionSink {
    * Returns whether records of another kind, such as the entries of an xt_recent table, are written
    * into this host's maps.
    */
-  boolean convertsRecordsFrom(Scope other) {
-    return other.kind() != Kind.NFT && !scopes.targetMaps(other).isEmpty();
+  boolean isConvertedToLocalMapElements(Scope sourceScope) {
+    return sourceScope.kind() != Kind.NFT && !scopes.targetMaps(sourceScope).isEmpty();
   }
 
   /**

@@ -49,14 +49,14 @@ final class RecentToNftConverter {
 
   /** Returns whether the scope is an xt_recent table that matches the configured name pattern. */
   boolean includesTable(Scope scope) {
-    return scope.kind() == Kind.RECENT && parseMark(scope.name()).isPresent();
+    return scope.kind() == Kind.RECENT && parseFirewallMarkFromTableName(scope.name()).isPresent();
   }
 
   /**
    * Extracts the backend's firewall mark from a table name. Returns empty if the name does not
    * match the pattern.
    */
-  private OptionalLong parseMark(String table) {
+  private OptionalLong parseFirewallMarkFromTableName(String table) {
     int end = table.length() - nameSuffix.length();
     if (end <= namePrefix.length()
         || !table.startsWith(namePrefix)
@@ -92,7 +92,7 @@ final class RecentToNftConverter {
       if (!includesTable(scope)) {
         continue;
       }
-      Bytes mark = markToBytes(parseMark(scope.name()).orElseThrow());
+      Bytes mark = markToBytes(parseFirewallMarkFromTableName(scope.name()).orElseThrow());
       for (SessionRecord record : cluster.records(scope)) {
         if (record instanceof RecentEntry entry && entry.key().address().length() == length) {
           NftEntry element =

@@ -56,7 +56,7 @@ final class WrittenNftElementSample {
    * Returns whether some sampled elements have not been looked up since the nftables ruleset last
    * changed.
    *
-   * @param rulesetGeneration the ruleset's generation number; see {@link NftMaps#generation}
+   * @param rulesetGeneration the ruleset's generation number; see {@link NftMaps#rulesetGeneration}
    */
   boolean needsVerification(OptionalLong rulesetGeneration) {
     if (rulesetGeneration.isEmpty() || !rulesetGeneration.equals(generation)) {

@@ -52,14 +52,14 @@ final class WrittenNftMapTracker {
 
   /**
    * The nftables maps from which written elements have disappeared, and which must therefore be
-   * written again. {@link #pollMapsToRewrite} returns each of them once.
+   * written again. {@link #drainMapsNeedingRewrite} returns each of them once.
    */
   private final Set<Scope> mapsWithLostElements = ConcurrentHashMap.newKeySet();
 
   /**
-   * Whether {@link #pollMapsToRewrite} was called since the last {@link #checkForLostElements}.
-   * Only followers poll, so true means that this member is a follower. Only a follower checks its
-   * nftables maps for lost elements.
+   * Whether {@link #drainMapsNeedingRewrite} was called since the last {@link
+   * #checkForLostElements}. Only followers poll, so true means that this member is a follower. Only
+   * a follower checks its nftables maps for lost elements.
    */
   private final AtomicBoolean polledSinceVerify = new AtomicBoolean();
 
@@ -128,7 +128,7 @@ final class WrittenNftMapTracker {
   }
 
   /**
-   * Checks a follower's nftables maps for lost elements. The next {@link #pollMapsToRewrite}
+   * Checks a follower's nftables maps for lost elements. The next {@link #drainMapsNeedingRewrite}
    * reports the affected maps. Does nothing on the leader, where missing elements are replicated as
    * deletions. May be called from any thread.
    */
@@ -140,7 +140,7 @@ final class WrittenNftMapTracker {
 
   private Set<Scope> findMapsWithLostElements(NftMaps kernelMaps) throws IOException {
     Set<Scope> found = new HashSet<>();
-    OptionalLong generation = kernelMaps.generation();
+    OptionalLong generation = kernelMaps.rulesetGeneration();
     int limit = Math.max(MIN_LOOKUPS_PER_MAP, LOOKUPS_PER_CHECK / Math.max(1, samples.size()));
     for (Map.Entry<String, WrittenNftElementSample> each : Map.copyOf(samples).entrySet()) {
       WrittenNftElementSample sample = each.getValue();
@@ -158,7 +158,7 @@ final class WrittenNftMapTracker {
   }
 
   /** Returns the maps that were re-created or lost elements. Each event is reported only once. */
-  Set<Scope> pollMapsToRewrite() {
+  Set<Scope> drainMapsNeedingRewrite() {
     polledSinceVerify.set(true);
     Set<Scope> found = new HashSet<>(mapsWithLostElements);
     mapsWithLostElements.removeAll(found);

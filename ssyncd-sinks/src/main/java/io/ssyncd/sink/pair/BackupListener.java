@@ -222,20 +222,20 @@ public final class BackupListener implements AutoCloseable {
     return config.listen().getHostString() + ":" + config.listen().getPort();
   }
 
-  private void acceptLoop(ServerSocket from) {
-    while (!from.isClosed()) {
+  private void acceptLoop(ServerSocket listeningSocket) {
+    while (!listeningSocket.isClosed()) {
       try {
-        Socket socket = from.accept();
+        Socket socket = listeningSocket.accept();
         InetAddress remoteAddress = socket.getInetAddress();
         if (config.allow().stream().noneMatch(range -> range.contains(remoteAddress))) {
           refuse(socket, "stranger");
         } else if (connections.size() >= BackupListenerConfig.MAX_BACKUPS) {
           refuse(socket, "too-many");
         } else {
-          startConnection(socket, from);
+          startConnection(socket, listeningSocket);
         }
       } catch (IOException e) {
-        if (!from.isClosed()) {
+        if (!listeningSocket.isClosed()) {
           warnRateLimited("Cannot accept a connection from a legacy backup: " + e);
           LockSupport.parkNanos(ACCEPT_RETRY_DELAY.toNanos());
         }
@@ -246,16 +246,16 @@ public final class BackupListener implements AutoCloseable {
   /**
    * Logs a warning with rate limiting, because unauthorized hosts can connect any number of times.
    */
-  private void warnRateLimited(String what) {
+  private void warnRateLimited(String message) {
     long count = warningLimiter.toSay(System.nanoTime());
     if (count > 0) {
       log.warn(
-          "{}{}", what, count == 1 ? "" : " (" + count + " occurrences since the last warning)");
+          "{}{}", message, count == 1 ? "" : " (" + count + " occurrences since the last warning)");
     }
   }
 
-  /** Starts serving a connection that was accepted on the server socket {@code from}. */
-  void startConnection(Socket socket, ServerSocket from) throws IOException {
+  /** Starts serving a connection that was accepted on the server socket {@code listeningSocket}. */
+  void startConnection(Socket socket, ServerSocket listeningSocket) throws IOException {
     socket.setTcpNoDelay(true);
     socket.setKeepAlive(true);
     socket.setSendBufferSize(SEND_BUFFER_BYTES);
@@ -263,7 +263,7 @@ public final class BackupListener implements AutoCloseable {
         new LegacyBackupConnection(
             socket, table, stamps, localRecords, counters, config.maxWaiting());
     connections.add(connection);
-    if (from.isClosed()) {
+    if (listeningSocket.isClosed()) {
       // The server socket was closed concurrently. Close the new connection here, because the
       // closing thread may have closed the other connections before this connection was registered.
       connection.close();

@@ -69,7 +69,7 @@ final class LegacyBackupFrameWriter {
       counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
     }
-    HttpSession other = indexMapper.findUnderAlternateKeyForm(replicated.key());
+    HttpSession other = indexMapper.findSameSessionUnderOtherKey(replicated.key());
     boolean newer = other != null && other.lastAccessMs() > replicated.lastAccessMs();
     if (newer || !isSendableElseCountRefusal(PairEncoder.refusal(session))) {
       return;
@@ -134,7 +134,7 @@ final class LegacyBackupFrameWriter {
       counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
     }
-    HttpSession other = indexMapper.findUnderAlternateKeyForm(replicated);
+    HttpSession other = indexMapper.findSameSessionUnderOtherKey(replicated);
     if (other != null) {
       // A session can be replicated under two keys: one with its service's stable ID, and one with
       // the service's position in pound.cfg. Only one of the two was deleted, so send the remaining

@@ -114,7 +114,7 @@ final class CatchUpDumpScheduler {
    */
   private synchronized @Nullable PoundConnection takeConnectionIfDumpDue() {
     PoundConnection pound = pendingConnection;
-    if (pound == null || pound.isTelling() || !link.isCurrent(pound)) {
+    if (pound == null || pound.isTelling() || !link.isCurrentConnection(pound)) {
       pendingConnection = null;
       return null;
     }

@@ -82,11 +82,11 @@ final class DirtySessionKeys {
    * Marks the keys from {@link #drain} as dirty again after a failed write. Null marks all
    * sessions.
    */
-  synchronized void markDirtyAgain(@Nullable Set<HttpKey> taken) {
-    if (taken == null) {
+  synchronized void markDirtyAgain(@Nullable Set<HttpKey> drainedKeys) {
+    if (drainedKeys == null) {
       markAllDirty();
     } else {
-      taken.forEach(this::add);
+      drainedKeys.forEach(this::add);
     }
   }
 

@@ -53,7 +53,7 @@ final class LostPoundSessionTracker {
   void add(HttpKey key) {
     TableView table = standbyTable;
     PoundFarm farm = link.farm().running();
-    long nowMs = link.config().clock().clusterMillis();
+    long nowMs = link.config().clock().clusterTimeMillis();
     if (table == null
         || farm == null
         || DirtySessionKeys.lookUpRecords(Set.of(key), table, farm).stream()
@@ -64,7 +64,7 @@ final class LostPoundSessionTracker {
   }
 
   /** Returns whether this standby's Pound has lost enough sessions to delay a failover. */
-  boolean wouldDelayFailover() {
+  boolean hasLostEnoughSessionsToDelayFailover() {
     return standbyTable != null && count.get() >= FAILOVER_DELAY_THRESHOLD;
   }
 }

@@ -335,7 +335,7 @@ public final class PoundEndpoint implements Endpoint {
             .latestResult(table)
             .worseOf(unmappableScan.latestResult(table))
             .worseOf(unmappableSessions.readiness());
-    return Optional.of(polled.worseOf(monitor.connectionState()));
+    return Optional.of(polled.worseOf(monitor.readinessFromConnectionOnly()));
   }
 
   /**
@@ -370,7 +370,7 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   @Override
-  public void learnLeadersConfiguration(Optional<String> digest) {
+  public void setLeaderProxyConfigDigest(Optional<String> digest) {
     unmappableSessions.setLeaderConfigDigest(digest);
   }
 

@@ -109,7 +109,7 @@ final class PoundSessionSender {
     chunk.clear();
     if (order.routine() && sent < totalSessionCount) {
       pound.awaitTaken();
-      if (order.serving()) {
+      if (order.mayTargetBeServingClients()) {
         TimeUnit.NANOSECONDS.sleep(System.nanoTime() - began);
       }
     }

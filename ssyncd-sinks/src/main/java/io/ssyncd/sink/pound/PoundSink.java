@@ -178,7 +178,7 @@ public final class PoundSink implements SessionSink {
    * moment to reach the replicated state.
    */
   @Override
-  public void writeMerged(WriteOrder order, List<SessionRecord> records)
+  public void writeForwardedRecords(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
     PoundConnection pound = lockAndGetConnection();
     try {
@@ -191,7 +191,7 @@ public final class PoundSink implements SessionSink {
                   poundSessions,
                   link.farm().readBy(pound.peer()),
                   description,
-                  link.config().clock().clusterMillis(),
+                  link.config().clock().clusterTimeMillis(),
                   0,
                   changed::add,
                   new ScopeReport.Tally(scope))
@@ -249,7 +249,7 @@ public final class PoundSink implements SessionSink {
         executePlan(plan, pound, description.config(), order, tally);
         done = true;
         if (afterClockStep) {
-          link.timestampConverter().markSessionsRewritten(clockErrorMs);
+          link.timestampConverter().resetClockStepBaseline(clockErrorMs);
         }
       } finally {
         if (!done) {
@@ -281,7 +281,7 @@ public final class PoundSink implements SessionSink {
       FarmFile.Description description,
       ScopeReport.Tally tally,
       Dump dumpBeforeWrite) {
-    long now = link.config().clock().clusterMillis();
+    long now = link.config().clock().clusterTimeMillis();
     List<SessionRecord> records =
         keysToCompare == null
             ? order.table().records(scope)
@@ -334,9 +334,9 @@ public final class PoundSink implements SessionSink {
       if (!wanted.isEmpty() || !pound.isTelling() || last == null || !isFresh(last)) {
         promotionReadBack.requestVerification(pound, wanted);
       }
-    } else if (order.serving()) {
+    } else if (order.mayTargetBeServingClients()) {
       tally.applied(wanted.size());
-    } else if (!wanted.isEmpty() && order.routine() && !link.isReadBackDue()) {
+    } else if (!wanted.isEmpty() && order.routine() && !link.isDumpDueToVerifyWrites()) {
       tally.applied(wanted.size());
       if (order.fence().holds()) {
         pound.nothingMissed();
@@ -381,7 +381,9 @@ public final class PoundSink implements SessionSink {
   private Dump getOrRequestDump(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {
     Dump last = pound.settled();
-    if (order.serving() && last != null && last.liveness() != Dump.Liveness.DEAF) {
+    if (order.mayTargetBeServingClients()
+        && last != null
+        && last.liveness() != Dump.Liveness.DEAF) {
       return last;
     }
     boolean sendingEvents = pound.isTelling();
@@ -398,7 +400,7 @@ public final class PoundSink implements SessionSink {
           "; ssyncd checks again in " + Math.max(1, pause.toSeconds()) + " s");
     }
     Dump now = failIfPoundSendsNoSessionEvents(pound.dump(!order.dryRun()));
-    if (order.routine() && !order.serving() && !sendingEvents) {
+    if (order.routine() && !order.mayTargetBeServingClients() && !sendingEvents) {
       throw new FencedException(
           feed
               + ": writing sessions to Pound was skipped. Pound has sent no session events since an"
@@ -469,7 +471,7 @@ public final class PoundSink implements SessionSink {
         tool.isEmpty() || isStandbySync ? null : tool.get().listSessions(sessions, tally);
     PoundWriteVerifier verifier =
         new PoundWriteVerifier(
-            link.mirror(), after, listing, config, link.config().clock().clusterMillis());
+            link.mirror(), after, listing, config, link.config().clock().clusterTimeMillis());
     sessions.forEach(session -> verifier.verify(session, tally));
   }
 
@@ -490,7 +492,7 @@ public final class PoundSink implements SessionSink {
    */
   @Override
   public Set<Scope> emptied() {
-    return isUnwritten() || lost.wouldDelayFailover() ? Set.of(scope) : Set.of();
+    return isUnwritten() || lost.hasLostEnoughSessionsToDelayFailover() ? Set.of(scope) : Set.of();
   }
 
   @Override

@@ -39,9 +39,9 @@ final class PromotionWriteVerifier {
   private final PoundLink link;
   private final Feed feed;
   private final Consumer<Dump> dumpListener;
-  private volatile @Nullable TimedWarning missing;
+  private volatile @Nullable TimestampedWarning missing;
 
-  private record TimedWarning(Warning warning, long nanos) {}
+  private record TimestampedWarning(Warning warning, long nanos) {}
 
   /**
    * Creates the verifier.
@@ -80,7 +80,7 @@ final class PromotionWriteVerifier {
   }
 
   private void warnIfSessionsMissing(List<HttpSession> written, Dump after) {
-    long now = link.config().clock().clusterMillis();
+    long now = link.config().clock().clusterTimeMillis();
     PoundFarm farm = link.farm().running();
     long count =
         written.stream()
@@ -97,7 +97,8 @@ final class PromotionWriteVerifier {
               + " of them were missing or on another backend when it read them back.";
       log.warn(text);
       missing =
-          new TimedWarning(WarningCatalogue.SINK_PARTIAL.createWarning(text), System.nanoTime());
+          new TimestampedWarning(
+              WarningCatalogue.SINK_PARTIAL.createWarning(text), System.nanoTime());
     }
   }
 
@@ -106,7 +107,7 @@ final class PromotionWriteVerifier {
    * timed out.
    */
   Optional<Warning> warning() {
-    TimedWarning last = missing;
+    TimestampedWarning last = missing;
     return last == null || System.nanoTime() - last.nanos() > WARNING_DURATION.toNanos()
         ? Optional.empty()
         : Optional.of(last.warning());

@@ -111,7 +111,7 @@ final class UnmappableSessionDetector {
       scanDue.set(true);
       return;
     }
-    long nowMs = link.config().clock().clusterMillis();
+    long nowMs = link.config().clock().clusterTimeMillis();
     for (Mutation mutation : mutations) {
       if (mutation instanceof Mutation.Put put
           && put.session() instanceof HttpSession session
@@ -176,7 +176,7 @@ final class UnmappableSessionDetector {
       TableView table, PoundFarm farm, Optional<String> leaderConfigDigest) {
     boolean differs =
         leaderConfigDigest.isPresent() && !leaderConfigDigest.get().equals(farm.config().digest());
-    long nowMs = link.config().clock().clusterMillis();
+    long nowMs = link.config().clock().clusterTimeMillis();
     Map<Reason, Long> refused = new EnumMap<>(Reason.class);
     Set<Backend> removed = new HashSet<>();
     for (SessionRecord record : table.records(scope)) {

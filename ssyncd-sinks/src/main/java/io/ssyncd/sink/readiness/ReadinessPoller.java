@@ -130,7 +130,7 @@ public final class ReadinessPoller implements AutoCloseable {
       long pauseNanos = 0;
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
         long before = ProcessorTime.nanos();
-        boolean first = storeResultAndCheckIfFirst(runCheck(beginCheck()));
+        boolean first = storeResultAndCheckIfFirst(runCheck(markCheckRunningAndGetState()));
         // The pause before the next check grows with the CPU time of this check. Ignore the CPU
         // time of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
@@ -161,7 +161,7 @@ public final class ReadinessPoller implements AutoCloseable {
     return reported;
   }
 
-  private synchronized TableView beginCheck() {
+  private synchronized TableView markCheckRunningAndGetState() {
     checking = true;
     return Objects.requireNonNull(table);
   }

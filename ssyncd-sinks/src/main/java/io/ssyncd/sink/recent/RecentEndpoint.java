@@ -80,7 +80,7 @@ public final class RecentEndpoint implements Endpoint {
   }
 
   @Override
-  public Map<String, Boolean> optionalParts() {
+  public Map<String, Boolean> optionalHostFeatures() {
     return check.presenceOfRoutingFeatures();
   }
 

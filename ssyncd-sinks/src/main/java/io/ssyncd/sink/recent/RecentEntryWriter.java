@@ -19,10 +19,10 @@ interface RecentEntryWriter {
   /**
    * Writes the prepared batch.
    *
-   * @param failed receives each entry that the kernel rejected, with the error message
+   * @param onEntryRejected receives each entry that the kernel rejected, with the error message
    * @throws IOException if no further writes are possible
    */
-  void flush(BiConsumer<PlannedEntry, String> failed) throws IOException;
+  void flush(BiConsumer<PlannedEntry, String> onEntryRejected) throws IOException;
 
   /** Returns whether this writer preserves the entry's timestamps, hit count and TTL. */
   boolean preservesTimestamps(PlannedEntry planned);

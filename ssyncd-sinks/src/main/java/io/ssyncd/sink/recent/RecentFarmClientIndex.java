@@ -24,9 +24,9 @@ import java.util.OptionalLong;
 final class RecentFarmClientIndex {
   private static final String MARK = "_0x";
 
-  private final Map<Client, RecentEntry> latest = new HashMap<>();
+  private final Map<FarmClientKey, RecentEntry> latest = new HashMap<>();
 
-  private record Client(String farm, Bytes address) {}
+  private record FarmClientKey(String farm, Bytes address) {}
 
   /** Builds the index from all replicated xt_recent tables. */
   static RecentFarmClientIndex of(TableView table) {
@@ -41,15 +41,16 @@ final class RecentFarmClientIndex {
     farms.forEach(
         (farm, scopes) -> {
           scopes.forEach(
-              scope -> table.records(scope).forEach(r -> index.addIfMostRecent(farm, r)));
+              scope ->
+                  table.records(scope).forEach(r -> index.indexEntryIfNewestForClient(farm, r)));
         });
     return index;
   }
 
-  private void addIfMostRecent(String farm, SessionRecord session) {
+  private void indexEntryIfNewestForClient(String farm, SessionRecord session) {
     if (session instanceof RecentEntry entry) {
       latest.merge(
-          new Client(farm, entry.key().address()),
+          new FarmClientKey(farm, entry.key().address()),
           entry,
           (a, b) -> b.lastSeenMs() > a.lastSeenMs() ? b : a);
     }
@@ -64,7 +65,7 @@ final class RecentFarmClientIndex {
     }
     RecentEntry last =
         farmKeyFromTableName(entry.key().table())
-            .map(farm -> latest.get(new Client(farm, entry.key().address())))
+            .map(farm -> latest.get(new FarmClientKey(farm, entry.key().address())))
             .orElse(null);
     return last != null
         && !last.key().equals(entry.key())
@@ -77,7 +78,9 @@ final class RecentFarmClientIndex {
    */
   OptionalLong lastSeenInOtherTableMs(String table, Bytes address) {
     RecentEntry last =
-        farmKeyFromTableName(table).map(farm -> latest.get(new Client(farm, address))).orElse(null);
+        farmKeyFromTableName(table)
+            .map(farm -> latest.get(new FarmClientKey(farm, address)))
+            .orElse(null);
     return last == null || last.key().table().equals(table)
         ? OptionalLong.empty()
         : OptionalLong.of(last.lastSeenMs());

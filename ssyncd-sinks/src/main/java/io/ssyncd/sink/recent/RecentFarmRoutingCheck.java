@@ -29,7 +29,7 @@ final class RecentFarmRoutingCheck implements AutoCloseable {
   /**
    * Returns whether this host has IPv4 forwarding, a DNAT rule, and an SNAT or MASQUERADE rule.
    * Each key describes one of these features. Members compare the result; see {@link
-   * io.ssyncd.node.Endpoint#optionalParts}.
+   * io.ssyncd.node.Endpoint#optionalHostFeatures}.
    */
   Map<String, Boolean> detectRoutingFeatures() throws IOException {
     Map<String, Boolean> parts = new HashMap<>();

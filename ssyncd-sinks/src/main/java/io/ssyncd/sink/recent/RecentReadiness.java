@@ -138,7 +138,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
     }
     if (!tables.selects(name)) {
       return Readiness.notReady("recent.tables does not include the replicated table " + name)
-          .asDeliberate();
+          .asIntendedByOperator();
     }
     String reason = "the table " + name + " is missing, because no iptables rule uses it";
     // If all xt_recent tables are missing, the farm cannot serve clients. If only some are missing,

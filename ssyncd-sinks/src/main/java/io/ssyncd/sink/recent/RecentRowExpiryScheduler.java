@@ -198,11 +198,11 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
       }
     }
     if (!due.isEmpty()) {
-      remove(table, due);
+      removeDueRows(table, due);
     }
   }
 
-  private void remove(KernelTable table, List<RecentAddress> due) throws IOException {
+  private void removeDueRows(KernelTable table, List<RecentAddress> due) throws IOException {
     int removed = 0;
     try (TableFiles.Commands commands = tables.files().open(table.name())) {
       Map<RecentAddress, RecentRow> rows = tables.read(table.name());

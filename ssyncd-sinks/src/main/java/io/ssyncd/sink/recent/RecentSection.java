@@ -58,10 +58,10 @@ public final class RecentSection {
     }
   }
 
-  private static List<TablePolicy> readPolicies(KindSettings named) {
+  private static List<TablePolicy> readPolicies(KindSettings policySettings) {
     List<TablePolicy> policies = new ArrayList<>();
-    for (String glob : named.names()) {
-      KindSettings policy = named.section(glob);
+    for (String glob : policySettings.names()) {
+      KindSettings policy = policySettings.section(glob);
       Optional<Duration> seconds =
           policy.has("seconds")
               ? Optional.of(Duration.ofSeconds(policy.integer("seconds", 60, 1, Integer.MAX_VALUE)))
@@ -71,7 +71,7 @@ public final class RecentSection {
       try {
         policies.add(new TablePolicy(glob, seconds, hits));
       } catch (IllegalArgumentException e) {
-        named.wrong(glob, "is not a valid policy: " + e.getMessage());
+        policySettings.wrong(glob, "is not a valid policy: " + e.getMessage());
       }
     }
     return policies;

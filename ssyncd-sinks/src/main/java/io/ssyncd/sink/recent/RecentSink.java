@@ -211,7 +211,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     order.scopes().stream()
         .filter(scope -> scope.kind() == Kind.RECENT)
         .forEach(scope -> names.add(scope.name()));
-    if (order.routine() || order.serving()) {
+    if (order.routine() || order.mayTargetBeServingClients()) {
       // Include the farm's other tables. A client that moved may still have a row in its old
       // backend's table, which could match first.
       Set<String> farms =

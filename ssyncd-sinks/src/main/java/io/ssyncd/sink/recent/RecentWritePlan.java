@@ -267,7 +267,7 @@ final class RecentWritePlan {
       @Nullable RecentRow row,
       PlanContext context,
       List<TableSlotCandidate> candidates) {
-    RowStatus status = classify(entry, row, context);
+    RowStatus status = compareEntryWithKernelRow(entry, row, context);
     if (status == RowStatus.SKIPPED
         && row != null
         && (context.isWrittenByThisMember(row) || context.hasClientMovedToAnotherBackend(row))) {
@@ -282,7 +282,8 @@ final class RecentWritePlan {
     candidates.add(new TableSlotCandidate(seen, address, row, entry, status));
   }
 
-  private RowStatus classify(RecentEntry entry, @Nullable RecentRow row, PlanContext context) {
+  private RowStatus compareEntryWithKernelRow(
+      RecentEntry entry, @Nullable RecentRow row, PlanContext context) {
     if (row == null
         && context.authoritative()
         && context.known().test(RecentAddress.of(entry.key().address()))) {

@@ -84,12 +84,12 @@ final class RecentWriteVerifier {
    * that ssyncd wrote. A slightly earlier timestamp also matches. The kernel's jiffies counter can
    * lag, and the kernel stores no timestamp that is ahead of that counter.
    */
-  private static boolean timestampMatches(long stamp, long wallMs, JiffiesMoment moment) {
+  private static boolean timestampMatches(long kernelJiffies, long wallMs, JiffiesMoment moment) {
     long expected = moment.toJiffies(wallMs);
     JiffiesWidth width = moment.width();
     long least = width.since(expected, moment.observed()) > 0 ? moment.observed() : expected;
-    return width.since(stamp, expected) <= TOLERANCE_TICKS
-        && width.since(least, stamp) <= TOLERANCE_TICKS;
+    return width.since(kernelJiffies, expected) <= TOLERANCE_TICKS
+        && width.since(least, kernelJiffies) <= TOLERANCE_TICKS;
   }
 
   private static RecentRow keepOnlyOldestTimestamps(RecentRow row, int countToKeep) {

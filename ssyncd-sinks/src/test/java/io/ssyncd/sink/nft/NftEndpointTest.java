@@ -60,7 +60,7 @@ class NftEndpointTest {
 
   private static NetworkNamespace createBalancerNamespace() throws Exception {
     NetworkNamespace namespace = NetworkNamespace.create();
-    namespace.addAddress(CLIENT);
+    namespace.addLoopbackAddress(CLIENT);
     namespace.run(
         "nft",
         """

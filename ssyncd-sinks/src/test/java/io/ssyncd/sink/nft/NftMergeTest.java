@@ -55,7 +55,7 @@ class NftMergeTest {
       NetworkNamespace host = NetworkNamespace.create();
       hosts.put(name, host);
       for (String client : List.of(FIRST, SECOND, THIRD)) {
-        host.addAddress(client);
+        host.addLoopbackAddress(client);
       }
       Path rules = Files.writeString(directory.resolve(name + ".nft"), RULES.formatted(name));
       host.run("nft", "-f", rules.toString());
@@ -117,7 +117,7 @@ class NftMergeTest {
   }
 
   @Test
-  void leaderKeepsClientsBackendWhenUnsyncedFollowerPicksAnotherBackend() throws Exception {
+  void unsyncedFollowerCannotChangeClientsBackend() throws Exception {
     start(false);
     hosts.get("a").sendPackets(FIRST, 1);
     until("it is replicated", () -> cluster.records("c").size() == 1);

@@ -167,7 +167,7 @@ class NftReadinessTest {
   }
 
   @Test
-  void reportsMissingOptionalRulesWithoutBecomingUnready() throws Exception {
+  void staysReadyWhenOptionalRulesAreMissing() throws Exception {
     String[][] changes = {
       {"flush chain inet shop answers", "a masquerade or snat rule in the table inet shop"},
       {"flush chain inet shop choose6", "an active rule that uses the map inet shop clients6"},

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
  */
 class NftSinkTest extends NftSinkFixture {
   @Test
-  void writesElementWithRemainingTimeoutIfKernelCopyIsMissingOrOlder() throws Exception {
+  void writesMissingOrOutdatedElementWithRemainingTimeout() throws Exception {
     replicateElement("10.0.0.1", 0x200, 97_000);
     replicateElement("10.0.0.2", 0x201, 97_000);
     replicateElement("10.0.0.3", 0x200, 97_000);
@@ -159,7 +159,7 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void correctsExpiryTimeOfIdleElementsWhenKernelWriteWasSlow() throws Exception {
+  void slowKernelWriteDoesNotExtendElementExpiry() throws Exception {
     replicateElement("10.0.0.1", 0x200, 60_000);
     replicateElement("10.0.0.2", 0x200, 60_000);
     kernel.nextWriteDelayMs = 200;

@@ -269,7 +269,7 @@ class BackupListenerTest {
    * (label), and then deletes the record keyed by the service's position.
    */
   @Test
-  void legacyBackupKeepsSessionWhenLeaderMigratesSessionToStableIds() {
+  void legacyBackupKeepsSessionWhenServiceIdFormatChanges() {
     put(session(3, "a", 1));
     put(session(3, "b", 1));
     put(labelledSession(0xaaaa_0003L, "b", 5));
@@ -293,7 +293,7 @@ class BackupListenerTest {
    * are still unknown.
    */
   @Test
-  void delaysSessionsForLegacyBackupUntilServiceOrderInPoundConfigIsKnown() {
+  void sendsSessionsToLegacyBackupOnlyOnceServiceOrderIsKnown() {
     positionMapping.known = false;
     put(labelledSession(0xaaaa_0003L, "a", 1));
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {

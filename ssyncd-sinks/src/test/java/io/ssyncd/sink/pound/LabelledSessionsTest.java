@@ -132,7 +132,7 @@ class LabelledSessionsTest extends PoundFixture {
 
   /** A session can be stored under both key formats during a rolling upgrade. */
   @Test
-  void writesNewerRecordWhenSessionIsStoredByBothStableIdAndConfigPosition() throws Exception {
+  void writesNewerCopyOfSessionStoredInTwoIdFormats() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
     pound.addSession(0, 0, key("anna"), 1);
@@ -213,7 +213,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void newerLocalSessionSurvivesMigrationToStableIds() throws Exception {
+  void newerLocalSessionSurvivesChangeOfServiceIdFormat() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     pound.addSession(0, 0, key("anna"), 1);
     table.put(session(0, 0, 0, "anna", 100));
@@ -233,7 +233,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void delayedDeletionKeepsWaitingWhenSessionsMigrateToStableIds() throws Exception {
+  void pendingDeletionSurvivesChangeOfServiceIdFormat() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     PoundEndpoint endpoint = startIngest();
     pound.addSession(0, 0, key("anna"), 1);
@@ -253,7 +253,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void uncommittedLastAccessUpdateSurvivesMigrationToStableIds() throws Exception {
+  void uncommittedUpdateSurvivesChangeOfServiceIdFormat() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     pound.addSession(0, 0, key("anna"), 1);
     table.put(session(0, 0, 1, "anna", 100));

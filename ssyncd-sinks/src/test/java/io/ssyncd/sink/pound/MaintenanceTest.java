@@ -129,7 +129,7 @@ class MaintenanceTest extends PoundFixture {
   }
 
   @Test
-  void keepsListOfDisabledServicesWhenPoundctlFailsDuringWrite() throws Exception {
+  void serviceStaysDisabledWhenPoundctlFailsTemporarily() throws Exception {
     startPound();
     PoundEndpoint leader = endpoint(ACTIVE);
     write(leader);

@@ -160,7 +160,7 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
-  void clusterKeepsIdleSessionWhenClockStepMakesBusyPoundExpireItEarly() throws Exception {
+  void clusterKeepsSessionThatPoundExpiredAfterClockJump() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
     pound.simulateClientRequest(0, 0, key("idle"));
@@ -231,7 +231,7 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
-  void dumpAfterBackwardClockStepDoesNotMoveSessionsIntoTheFuture() throws Exception {
+  void backwardClockJumpLeavesSessionTimestampsUnchanged() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
     pound.simulateClientRequest(0, 0, key("a"));

@@ -56,7 +56,7 @@ class PoundEndpointsTest {
   }
 
   @Test
-  void treatsBasicAuthAndUnknownServiceKeysAsSecret() throws Exception {
+  void treatsBasicAuthKeysAndKeysOfUnknownServicesAsSecret() throws Exception {
     Farm.Backend backend = Farm.Backend.of("10.1.1.1", 80);
     Farm farm =
         new Farm(

@@ -31,7 +31,7 @@ class PoundLostWritesTest extends PoundFixture {
   }
 
   @Test
-  void detectsLostStandbySyncWriteInNextDump() throws Exception {
+  void standbyRewritesSessionThatPoundDropped() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     for (int i = 0; i < 2000; i++) {
       HttpSession session = session(0, 0, 0, "k" + i, 1);

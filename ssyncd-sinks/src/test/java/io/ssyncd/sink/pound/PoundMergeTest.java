@@ -177,7 +177,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void leaderKeepsClientsBackendWhenUnsyncedFollowerPicksAnotherBackend() throws Exception {
+  void unsyncedFollowerCannotChangeClientsBackend() throws Exception {
     start(false, Adopt.NEWER);
     addSession("a", "established", 0);
     until("it is replicated", () -> replicatedBackends("c").containsKey("established"));
@@ -238,6 +238,6 @@ class PoundMergeTest {
 
     until("later sessions have arrived", () -> replicatedBackends("b").containsKey("leader"));
     assertThat(replicatedBackends("a")).containsOnlyKeys("leader");
-    assertThat(endpoints.get("b").source().supportsStandby()).isFalse();
+    assertThat(endpoints.get("b").source().canReportChangesOnFollower()).isFalse();
   }
 }

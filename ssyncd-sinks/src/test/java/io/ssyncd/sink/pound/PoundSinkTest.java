@@ -45,7 +45,7 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void standbySyncRequestsOneDumpPerWriteAndNoneWhenIdle() throws Exception {
+  void standbyRequestsSessionDumpOnlyAfterWriting() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -121,7 +121,7 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void newLeaderWritesOnlyChangedSessionsAndThenRequestsDumpFromPound() throws Exception {
+  void newLeaderWritesOnlyChangedSessionsToPound() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -341,7 +341,7 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void writesSessionsButWarnsWhenEditedPoundConfigRemovesTheirBackend() throws Exception {
+  void warnsWhenPoundRestartWouldRemoveBackendInUse() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);

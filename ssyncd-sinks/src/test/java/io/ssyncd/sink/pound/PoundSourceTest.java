@@ -442,7 +442,7 @@ class PoundSourceTest extends PoundFixture {
    * activity is replicated.
    */
   @Test
-  void existingSessionsAreIgnoredUntilUsedWhenAdoptPolicyIsNever() throws Exception {
+  void canBeConfiguredToIgnorePreexistingSessionsUntilUsed() throws Exception {
     PoundSimulator pound = startPound();
     pound.addSession(0, 0, key("unknown"), 0);
     pound.addSession(0, 0, key("newer"), 1);
@@ -510,7 +510,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void replicatesExistingPoundSessionsByDefaultIfClusterCopyIsMissingOrOlder() throws Exception {
+  void replicatesSessionsAlreadyInPoundByDefault() throws Exception {
     PoundSimulator pound = startPound();
     pound.addSession(0, 0, key("unknown"), 0);
     pound.addSession(0, 0, key("newer"), 1);

@@ -54,7 +54,7 @@ class UnmappableSessionDetectorTest extends PoundFixture {
   }
 
   @Test
-  void reportsRefusalReasonUntilSessionIsDeleted() {
+  void warnsAboutUnrestorableSessionUntilItIsDeleted() {
     assertThat(checkReadiness()).isEqualTo(Readiness.READY);
     HttpSession moved =
         new HttpSession(httpKey(0, 0, "secret"), 0, Bytes.utf8("10.9.9.9"), nowS.get() * 1000);

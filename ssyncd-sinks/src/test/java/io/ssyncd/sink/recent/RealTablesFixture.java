@@ -65,7 +65,7 @@ abstract class RealTablesFixture {
     NetworkNamespace created = NetworkNamespace.create();
     open.add(created);
     for (String address : List.of(FIRST, SECOND, IPV6_CLIENT)) {
-      created.addAddress(address);
+      created.addLoopbackAddress(address);
     }
     created.createRecentTable("T", false);
     created.createRecentTable("T6", true);

@@ -38,7 +38,7 @@ class RecentMergeTest {
       NetworkNamespace host = NetworkNamespace.create();
       hosts.put(name, host);
       for (String client : CLIENTS) {
-        host.addAddress(client);
+        host.addLoopbackAddress(client);
       }
       host.createRecentTable("T", false);
     }

@@ -54,7 +54,7 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void lossOfAllTablesIsAnOutageUntilOperatorClearsReplicatedEntries() throws IOException {
+  void reportsOutageWhenAllKernelTablesDisappear() throws IOException {
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
     kernel.drop("T");
     assertThat(checkReadinessAfterOneSecond().impact()).isEqualTo(Impact.OUTAGE);
@@ -82,7 +82,7 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void reportsTableTooSmallWhenReplicatedEntriesKeepExceedingItsCapacity() throws IOException {
+  void reportsTableTooSmallWhenOverflowPersists() throws IOException {
     for (int i = 0; i < 101; i++) {
       replicateEntry("T", v4(i), i);
     }
@@ -94,8 +94,7 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void staysReadyWhenReplicatedEntriesExceedTableSizeOnlyUntilLeaderEvictsThem()
-      throws IOException {
+  void staysReadyWhileEvictionsFromFullTableReplicateLate() throws IOException {
     for (int i = 0; i < 2000; i++) {
       replicateEntry("T", v4(i), 2000 - i);
       // Simulate a leader that replicates each eviction from its full table with a short delay.
@@ -109,7 +108,7 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void reportsIpForwardingStatusOnlyIfHostHasXtRecentTableOfAFarm() throws IOException {
+  void reportsIpForwardingOnlyIfHostHasAFarmTable() throws IOException {
     String part = "IPv4 forwarding (net.ipv4.ip_forward)";
     Path setting = Files.createDirectories(sysctls.resolve("ipv4/conf/all")).resolve("forwarding");
     Files.writeString(setting, "0\n");

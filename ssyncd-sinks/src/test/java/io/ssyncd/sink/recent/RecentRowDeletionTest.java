@@ -51,8 +51,7 @@ class RecentRowDeletionTest extends RecentSinkFixture {
   @EnumSource(
       value = RecentWriteFormat.class,
       names = {"STOCK", "RESTORE"})
-  void rewritesIdleKernelRowWhenReplicatedTimestampMovesBack(RecentWriteFormat command)
-      throws Exception {
+  void rewritesIdleRowWhenClusterTimestampBecomesOlder(RecentWriteFormat command) throws Exception {
     setUpKernel(command, List.of());
     for (int i = 1; i <= 2; i++) {
       replicateEntry("T", v4(i), 5000);
@@ -111,7 +110,7 @@ class RecentRowDeletionTest extends RecentSinkFixture {
    * entries a later leader deleted.
    */
   @Test
-  void removesLocalRowWhoseEntryWasDeletedAfterLastPacket() throws Exception {
+  void removesRowDeletedByClusterUnlessClientHasReturned() throws Exception {
     for (int host = 1; host <= 3; host++) {
       kernel.simulatePacket("T", v4(host), FakeKernel.HZ);
       replicateEntry("T", v4(host), 1000);

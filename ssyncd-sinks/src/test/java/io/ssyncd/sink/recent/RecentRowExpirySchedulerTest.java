@@ -193,7 +193,7 @@ class RecentRowExpirySchedulerTest {
   }
 
   @Test
-  void removesEntryAtExpiryEvenIfDeletedFromCluster() throws Exception {
+  void rowStillExpiresOnTimeAfterClusterDeletesItsEntry() throws Exception {
     replicateEntry(A, 5000);
     write();
     cluster.apply(new Mutation.Delete(new RecentKey("T", A.toBytes())));
@@ -203,7 +203,7 @@ class RecentRowExpirySchedulerTest {
   }
 
   @Test
-  void expiresRowsOfWriteThatWasAbortedByLossOfLeadership() throws Exception {
+  void rowsStillExpireAfterLeadershipLossAbortsWrite() throws Exception {
     for (int i = 0; i < StockModuleRecentWriter.CHUNK_SIZE + 10; i++) {
       replicateEntry(v4(i), 5000);
     }

@@ -79,7 +79,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void keepsMissingTableWarningWhenStandbyWritesADifferentTable() throws Exception {
+  void writingOneTableKeepsWarningAboutAnotherMissingTable() throws Exception {
     replicateEntry("T", v4(1), 5000);
     replicateEntry("NoRule", v4(1), 5000);
     write();
@@ -129,7 +129,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void addsAddressOncePerRecordedPacketWhenHitsPolicyIsReplay() throws Exception {
+  void replayModeWritesAddressOncePerRecordedHit() throws Exception {
     setUpKernel(
         RecentWriteFormat.STOCK,
         List.of(new TablePolicy("T*", Optional.empty(), TablePolicy.Hits.REPLAY)));
@@ -155,7 +155,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void writesClientOnlyToBackendTableThatSawItLast() throws Exception {
+  void writesClientOnlyToTableOfItsLatestBackend() throws Exception {
     kernel.createTable("_web_0x200_sessions");
     kernel.createTable("_web_0x201_sessions");
     kernel.createTable("_mail_0x200_sessions");
@@ -203,7 +203,7 @@ class RecentSinkTest extends RecentSinkFixture {
    * client to another backend in the meantime.
    */
   @Test
-  void writingOneBackendTableRemovesClientsOlderRowFromOtherBackendTable() throws Exception {
+  void writeRemovesClientFromItsPreviousBackendTable() throws Exception {
     kernel.createTable("_web_0x200_sessions");
     kernel.createTable("_web_0x201_sessions");
     kernel.simulatePacket("_web_0x200_sessions", v4(1), 10 * FakeKernel.HZ);

@@ -40,7 +40,7 @@ public final class NatRulesReader implements Closeable {
   private NatRules readNftables() throws IOException {
     NftMaps kernel = nftables == null ? HostMaps.open() : nftables;
     nftables = kernel;
-    OptionalLong current = kernel.generation();
+    OptionalLong current = kernel.rulesetGeneration();
     if (current.isEmpty() || !current.equals(generation)) {
       nftRules =
           kernel

@@ -41,7 +41,7 @@ final class ChainGraph {
   }
 
   /** Marks the table as dormant: its chains are not attached to their hooks. */
-  void setDormant() {
+  void markTableDormant() {
     dormant = true;
   }
 

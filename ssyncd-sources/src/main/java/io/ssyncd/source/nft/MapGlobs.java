@@ -39,13 +39,13 @@ public final class MapGlobs {
    * <p>An unmatched pattern with a wildcard is normally not returned, because it may be meant for a
    * farm that is created later. It is returned only if none of the patterns matches any map.
    *
-   * @param names the names of the existing maps
+   * @param existingMapNames the names of the existing maps
    */
-  public List<String> unfit(Set<String> names) {
-    boolean none = names.stream().noneMatch(this::match);
+  public List<String> findGlobsMatchingNoMap(Set<String> existingMapNames) {
+    boolean none = existingMapNames.stream().noneMatch(this::match);
     return globs.stream()
         .filter(glob -> none || !glob.contains("*") && !glob.contains("?"))
-        .filter(glob -> !names.contains(glob))
+        .filter(glob -> !existingMapNames.contains(glob))
         .toList();
   }
 

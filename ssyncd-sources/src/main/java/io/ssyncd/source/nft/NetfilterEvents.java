@@ -79,10 +79,10 @@ public final class NetfilterEvents implements Closeable {
         while (isOpen()) {
           // Deliver the first event immediately. Then sleep briefly and read further events as a
           // batch, because waking this thread for each event costs more CPU than reading the event.
-          boolean more = dispatch(opened.awaitEvents());
+          boolean more = dispatchEventsToListener(opened.awaitEvents());
           LockSupport.parkNanos(BATCH_DELAY_NANOS);
           while (more && isOpen()) {
-            more = dispatch(opened.pollEvents());
+            more = dispatchEventsToListener(opened.pollEvents());
           }
         }
       } finally {
@@ -100,7 +100,7 @@ public final class NetfilterEvents implements Closeable {
             .endMessage();
     int[] error = {0};
     socket.sendAndReceive(
-        "conntrack", count, count.lastSequence(), response -> error[0] = response.error());
+        "conntrack", count, count.lastSequenceNumber(), response -> error[0] = response.error());
     socket.joinGroup(RULES, RECEIVE_BUFFER_BYTES);
     socket.joinGroup(NEW_FLOWS, RECEIVE_BUFFER_BYTES);
     if (error[0] != 0) {
@@ -115,7 +115,7 @@ public final class NetfilterEvents implements Closeable {
    * @param messages the received events, or null if the kernel dropped events
    * @return whether any event was received or dropped
    */
-  private boolean dispatch(@Nullable NetlinkMessages messages) {
+  private boolean dispatchEventsToListener(@Nullable NetlinkMessages messages) {
     if (messages == null) {
       listener.eventsLost();
       return true;

@@ -98,7 +98,7 @@ final class NetlinkMaps implements NftMaps {
   }
 
   @Override
-  public OptionalLong generation() throws IOException {
+  public OptionalLong rulesetGeneration() throws IOException {
     long[] id = {0};
     out.clear().beginMessage(GET_GENERATION, 0, 0, 0).endMessage();
     boolean found =
@@ -112,12 +112,12 @@ final class NetlinkMaps implements NftMaps {
     MapName name = MapName.parse(table + " ").orElseThrow(() -> new NoSuchFileException(table));
     NetlinkRuleParser messages = new NetlinkRuleParser(name.family(), name.table());
     out.clear().beginMessage(GET_TABLE, NetlinkRequestBuilder.DUMP, name.family(), 0).endMessage();
-    sendDumpRequest(table, messages::onTable);
+    sendDumpRequest(table, messages::parseTableMessage);
     out.clear().beginMessage(GET_CHAIN, NetlinkRequestBuilder.DUMP, name.family(), 0).endMessage();
-    sendDumpRequest(table, messages::onChain);
+    sendDumpRequest(table, messages::parseChainMessage);
     out.clear().beginMessage(GET_RULE, NetlinkRequestBuilder.DUMP, name.family(), 0);
     out.putString(NetlinkRuleParser.TABLE, name.table()).endMessage();
-    sendDumpRequest(table, messages::onRule);
+    sendDumpRequest(table, messages::parseRuleMessage);
     for (String map : messages.mapsNeededToInterpretRules()) {
       out.clear();
       beginElementMessage(
@@ -125,14 +125,14 @@ final class NetlinkMaps implements NftMaps {
               NetlinkRequestBuilder.DUMP,
               new MapName(name.family(), name.table(), map))
           .endMessage();
-      sendDumpRequest(table + " " + map, message -> messages.onElements(map, message));
+      sendDumpRequest(table + " " + map, message -> messages.parseMapElementsMessage(map, message));
     }
     return Optional.of(messages.summarizeActiveRules());
   }
 
   /** Queries map declarations, and returns false if the ruleset changed during the query. */
   private interface DeclarationQuery {
-    boolean run(NetlinkSocket.ResponseHandler found) throws IOException;
+    boolean run(NetlinkSocket.ResponseHandler responseHandler) throws IOException;
   }
 
   /**
@@ -201,10 +201,10 @@ final class NetlinkMaps implements NftMaps {
     int create = NetlinkRequestBuilder.CREATE | NetlinkRequestBuilder.EXCLUSIVE;
     appendElementMessages(
         NEW_ELEMENTS, create, name, add, element -> appendIfUnexpired(map, element));
-    if (out.lastSequence() == out.firstSequence()) {
+    if (out.lastSequenceNumber() == out.firstSequenceNumber()) {
       return List.of();
     }
-    int last = out.requestAck().lastSequence();
+    int last = out.requestAck().lastSequenceNumber();
     out.beginMessage(BATCH_END, 0, 0, SUBSYSTEM).endMessage();
     List<Refusal> refused = new ArrayList<>();
     socket.sendAndReceive(
@@ -212,7 +212,7 @@ final class NetlinkMaps implements NftMaps {
         out,
         last,
         response -> {
-          if (response.sequence() == out.firstSequence()) {
+          if (response.sequence() == out.firstSequenceNumber()) {
             // The first message opens the transaction. An error for that message means that the
             // kernel rejected the whole transaction rather than one element.
             throwOnError(map.name(), response.error());
@@ -289,7 +289,7 @@ final class NetlinkMaps implements NftMaps {
     socket.sendAndReceive(
         errorContext,
         out.requestAck(),
-        out.lastSequence(),
+        out.lastSequenceNumber(),
         response -> {
           if (!response.isEndOfResponse()) {
             responseHandler.onMessage(response);
@@ -313,7 +313,7 @@ final class NetlinkMaps implements NftMaps {
     socket.sendAndReceive(
         errorContext,
         out,
-        out.lastSequence(),
+        out.lastSequenceNumber(),
         response -> {
           consistent[0] &= !response.isDumpInterrupted();
           if (!response.isEndOfResponse()) {
@@ -327,12 +327,12 @@ final class NetlinkMaps implements NftMaps {
     return consistent[0];
   }
 
-  private static void throwOnError(String what, int error) throws IOException {
+  private static void throwOnError(String errorContext, int error) throws IOException {
     if (error == Errno.EPERM.intValue()) {
-      throw new IOException(what + ": ssyncd lacks the capability CAP_NET_ADMIN");
+      throw new IOException(errorContext + ": ssyncd lacks the capability CAP_NET_ADMIN");
     }
     if (error != 0) {
-      throw new IOException(what + ": " + NetlinkSocket.describeErrno(error));
+      throw new IOException(errorContext + ": " + NetlinkSocket.describeErrno(error));
     }
   }
 

@@ -71,11 +71,11 @@ final class NetlinkRequestBuilder {
     return this;
   }
 
-  int firstSequence() {
+  int firstSequenceNumber() {
     return firstSequence;
   }
 
-  int lastSequence() {
+  int lastSequenceNumber() {
     return sequence;
   }
 
@@ -111,8 +111,8 @@ final class NetlinkRequestBuilder {
     return at;
   }
 
-  NetlinkRequestBuilder endNested(int nest) {
-    out.putShort(nest, (short) (out.position() - nest));
+  NetlinkRequestBuilder endNested(int nestedAttributeOffset) {
+    out.putShort(nestedAttributeOffset, (short) (out.position() - nestedAttributeOffset));
     return this;
   }
 

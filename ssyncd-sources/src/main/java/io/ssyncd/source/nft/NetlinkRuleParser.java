@@ -78,13 +78,13 @@ final class NetlinkRuleParser {
     this.table = table;
   }
 
-  void onTable(NetlinkMessages message) {
+  void parseTableMessage(NetlinkMessages message) {
     if (isForThisTable(message) && (message.attributes().readNumber(TABLE_FLAGS) & DORMANT) != 0) {
-      graph.setDormant();
+      graph.markTableDormant();
     }
   }
 
-  void onChain(NetlinkMessages message) {
+  void parseChainMessage(NetlinkMessages message) {
     NetlinkAttributes hook = message.attributes();
     if (isForThisTable(message) && hook.advanceTo(CHAIN_HOOK)) {
       ChainGraph.Chain chain = graph.getOrCreateChain(message.attributes().readString(CHAIN_NAME));
@@ -95,7 +95,7 @@ final class NetlinkRuleParser {
     }
   }
 
-  void onRule(NetlinkMessages message) {
+  void parseRuleMessage(NetlinkMessages message) {
     NetlinkAttributes list = message.attributes();
     if (!isForThisTable(message) || !list.advanceTo(RULE_EXPRESSIONS)) {
       return;
@@ -139,7 +139,7 @@ final class NetlinkRuleParser {
       return;
     }
     if (destination.readNumber() == VERDICT_REGISTER) {
-      registerElementCallback(
+      addHandlerForMapElements(
           map, element -> chain.targets.add(readJumpTarget(element, ELEMENT_DATA)));
     } else {
       registers.put(destination.readNumber(), new RegisterContent(Bytes.EMPTY, map));
@@ -160,10 +160,11 @@ final class NetlinkRuleParser {
     if (address == null || data.nestedAttributes().readNumber(NAT_LAST_ADDRESS) != register) {
       chain.unknownBackends = true;
     } else if (address.map() == null) {
-      addBackend(chain, address.constant(), length);
+      addBackendAddressToChain(chain, address.constant(), length);
     } else if (address.map().startsWith(ANONYMOUS_MAP)) {
-      registerElementCallback(
-          address.map(), element -> addBackend(chain, readValue(element, ELEMENT_DATA), length));
+      addHandlerForMapElements(
+          address.map(),
+          element -> addBackendAddressToChain(chain, readValue(element, ELEMENT_DATA), length));
     } else {
       // The DNAT target comes from a named map. Treat the backends as unknown instead of reading
       // that map, because it may hold a very large number of client entries.
@@ -188,19 +189,20 @@ final class NetlinkRuleParser {
    * Adds the IP address at the start of {@code value} to the chain's backends. A port may follow
    * the address.
    */
-  private static void addBackend(ChainGraph.Chain chain, Bytes value, int length) {
+  private static void addBackendAddressToChain(
+      ChainGraph.Chain chain, Bytes value, int addressLength) {
     if (value.length() == 0) {
       // Skip a map element that has no value. Such an element only marks the end of a key range.
       return;
     }
     try {
-      chain.backends.add(InetAddress.getByAddress(Arrays.copyOf(value.toArray(), length)));
+      chain.backends.add(InetAddress.getByAddress(Arrays.copyOf(value.toArray(), addressLength)));
     } catch (UnknownHostException e) {
       throw new AssertionError("An address has 4 or 16 bytes.", e);
     }
   }
 
-  private void registerElementCallback(String map, Consumer<NetlinkAttributes> reader) {
+  private void addHandlerForMapElements(String map, Consumer<NetlinkAttributes> reader) {
     elementReaders.computeIfAbsent(map, unused -> new ArrayList<>()).add(reader);
   }
 
@@ -217,7 +219,7 @@ final class NetlinkRuleParser {
    * whose elements are needed to interpret the table's rules; see {@link
    * #mapsNeededToInterpretRules}.
    */
-  void onElements(String map, NetlinkMessages message) {
+  void parseMapElementsMessage(String map, NetlinkMessages message) {
     NetlinkAttributes list = message.attributes();
     if (list.advanceTo(NftElementCodec.LIST)) {
       for (NetlinkAttributes each = list.nestedAttributes(); each.next(); ) {

@@ -202,13 +202,14 @@ final class NetlinkSocket implements Closeable {
     send(requests.toBuffer());
     ByteBuffer datagram = receive(errorContext);
     try {
-      while (!dispatchResponses(datagram, requests.firstSequence(), lastSequenceNumber, handler)) {
+      while (!dispatchResponses(
+          datagram, requests.firstSequenceNumber(), lastSequenceNumber, handler)) {
         datagram = receive(errorContext);
       }
     } catch (RuntimeException e) {
       // Read the rest of the dump, because an unfinished dump keeps the socket busy.
       while (!dispatchResponses(
-          datagram, requests.firstSequence(), lastSequenceNumber, message -> {})) {
+          datagram, requests.firstSequenceNumber(), lastSequenceNumber, message -> {})) {
         datagram = receive(errorContext);
       }
       throw e;
@@ -248,13 +249,13 @@ final class NetlinkSocket implements Closeable {
   }
 
   /** Receives the next datagram of a response. The returned buffer is valid until the next call. */
-  private ByteBuffer receive(String what) throws IOException {
+  private ByteBuffer receive(String errorContext) throws IOException {
     datagramCreatedMs = calledMs;
     calledMs = System.currentTimeMillis();
     long length = recvRetryingOnEintr(0);
     if (length < 0 && lastErrno() == Errno.EAGAIN.intValue()) {
       throw new IOException(
-          what
+          errorContext
               + ": the kernel did not respond to a netlink request within "
               + RESPONSE_TIMEOUT.toSeconds()
               + " s");

@@ -149,18 +149,18 @@ final class NftElementCache {
     flags[index] = (byte) (flags[index] & ~flag);
   }
 
-  private boolean bytesEqualAt(int at, Bytes value) {
+  private boolean bytesEqualAt(int offset, Bytes value) {
     for (int i = 0; i < value.length(); i++) {
-      if (bytes[at + i] != value.at(i)) {
+      if (bytes[offset + i] != value.at(i)) {
         return false;
       }
     }
     return true;
   }
 
-  private void writeBytesAt(int at, Bytes value) {
+  private void writeBytesAt(int offset, Bytes value) {
     for (int i = 0; i < value.length(); i++) {
-      bytes[at + i] = value.at(i);
+      bytes[offset + i] = value.at(i);
     }
   }
 

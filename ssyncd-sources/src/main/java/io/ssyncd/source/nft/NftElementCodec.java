@@ -62,7 +62,9 @@ final class NftElementCodec {
         case TIMEOUT -> timeoutMs = from.readNumber();
         case EXPIRES -> endMs = listedAtMs + from.readNumber();
         case EXPRESSION ->
-            limit |= NftElementLimits.limitNameOf(from.nestedAttributes()).isPresent();
+            limit |=
+                NftElementLimits.readNameIfExpressionLimitsTraffic(from.nestedAttributes())
+                    .isPresent();
         case EXPRESSIONS ->
             limit |= NftElementLimits.findLimit(from.nestedAttributes()).isPresent();
         default -> {
@@ -82,7 +84,7 @@ final class NftElementCodec {
   /** Appends an element that consists only of its key, for a lookup or a deletion. */
   static void write(NetlinkRequestBuilder out, Bytes key) {
     int item = out.beginNested(ITEM);
-    write(out, KEY, key);
+    writeNestedValueAttribute(out, KEY, key);
     out.endNested(item);
   }
 
@@ -93,9 +95,9 @@ final class NftElementCodec {
    */
   static void write(NetlinkRequestBuilder out, Element element, long remainingMs) {
     int item = out.beginNested(ITEM);
-    write(out, KEY, element.key());
+    writeNestedValueAttribute(out, KEY, element.key());
     if (element.data().length() > 0) {
-      write(out, DATA, element.data());
+      writeNestedValueAttribute(out, DATA, element.data());
     }
     if (element.timeoutMs() > 0) {
       out.putLong(TIMEOUT, element.timeoutMs());
@@ -106,7 +108,7 @@ final class NftElementCodec {
     out.endNested(item);
   }
 
-  private static void write(NetlinkRequestBuilder out, int type, Bytes value) {
+  private static void writeNestedValueAttribute(NetlinkRequestBuilder out, int type, Bytes value) {
     int nest = out.beginNested(type);
     out.putBytes(VALUE, value).endNested(nest);
   }

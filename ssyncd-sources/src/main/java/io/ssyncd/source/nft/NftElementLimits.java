@@ -25,7 +25,7 @@ final class NftElementLimits {
   static Optional<String> findLimit(NetlinkAttributes list) {
     Optional<String> limit = Optional.empty();
     while (list.next()) {
-      limit = limit.or(() -> limitNameOf(list.nestedAttributes()));
+      limit = limit.or(() -> readNameIfExpressionLimitsTraffic(list.nestedAttributes()));
     }
     return limit;
   }
@@ -35,7 +35,7 @@ final class NftElementLimits {
    * attached to an element. Returns empty for an expression that only collects statistics, such as
    * {@code counter}, because it does not limit traffic.
    */
-  static Optional<String> limitNameOf(NetlinkAttributes expression) {
+  static Optional<String> readNameIfExpressionLimitsTraffic(NetlinkAttributes expression) {
     return Optional.of(expression.readString(NAME)).filter(name -> !HARMLESS.contains(name));
   }
 

@@ -70,7 +70,7 @@ final class NftExpirySweep {
         if (map == null) {
           boolean unused = reporter.delete(key);
         } else {
-          map.deleteExpiredIfAbsent(key);
+          map.deleteExpiredRecordUnlessInLocalMap(key);
         }
       }
     }

@@ -175,7 +175,7 @@ final class NftMapRegistry {
 
   private void warnAboutMissingMaps(Set<String> matching) {
     health.clear(WarningCatalogue.NFT_MAP_MISSING.code());
-    for (String glob : config.maps().unfit(matching)) {
+    for (String glob : config.maps().findGlobsMatchingNoMap(matching)) {
       health.warn(
           WarningCatalogue.NFT_MAP_MISSING.code(),
           glob,

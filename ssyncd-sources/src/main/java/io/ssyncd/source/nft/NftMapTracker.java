@@ -198,7 +198,7 @@ final class NftMapTracker {
     }
     boolean shouldReport;
     if (isNew && staleCheckScansLeft > 0 && wasStaleAtFirstScan(element, endMs)) {
-      shouldReport = markElementAsOutdated(index);
+      shouldReport = markElementOutdatedAndReturnFalse(index);
     } else if (compareWithCluster && !known.hasFlag(index, SEEN | OUTDATED)) {
       shouldReport = shouldReplaceReplicatedRecord(index, element, endMs);
     } else {
@@ -255,12 +255,12 @@ final class NftMapTracker {
     if (replicated == null) {
       return !beforeFirstScan
           || !(wasLastUsedBeforeClusterDeletion(record) || wasLastUsedBeforeMapClearOrPurge(record))
-          || markElementAsOutdated(index);
+          || markElementOutdatedAndReturnFalse(index);
     }
     long replicatedEndMs = expiryMsOf(replicated, local);
     long later = expiryMs - replicatedEndMs;
     if (beforeFirstScan && later < -EXPIRY_TOLERANCE_MS) {
-      return markElementAsOutdated(index);
+      return markElementOutdatedAndReturnFalse(index);
     }
     known.setReportedExpiryMs(index, replicatedEndMs);
     return !record.sameTarget(replicated)
@@ -306,7 +306,7 @@ final class NftMapTracker {
         .orElse(replicated.usedMs() + local.lifeMs());
   }
 
-  private boolean markElementAsOutdated(int index) {
+  private boolean markElementOutdatedAndReturnFalse(int index) {
     known.setFlag(index, OUTDATED);
     known.setReportedExpiryMs(index, nowIgnoringBackwardClockStepsMs());
     return false;
@@ -396,7 +396,7 @@ final class NftMapTracker {
   }
 
   /** Deletes an expired record from the cluster, unless the local map still has its element. */
-  synchronized void deleteExpiredIfAbsent(OpaqueKey key) {
+  synchronized void deleteExpiredRecordUnlessInLocalMap(OpaqueKey key) {
     boolean isHere =
         NftEntry.keyType(key).equals(Optional.of(shape.key()))
             && known.find(shape.key().swapMarks(NftEntry.registers(key))) >= 0;

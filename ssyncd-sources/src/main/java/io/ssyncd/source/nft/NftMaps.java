@@ -49,7 +49,7 @@ public interface NftMaps extends Closeable {
    * Returns a number that changes with every nftables transaction in this network namespace, but
    * not when packets change elements. Empty if the number is unavailable.
    */
-  default OptionalLong generation() throws IOException {
+  default OptionalLong rulesetGeneration() throws IOException {
     return OptionalLong.empty();
   }
 

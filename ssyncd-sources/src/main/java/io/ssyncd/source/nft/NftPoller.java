@@ -244,10 +244,10 @@ final class NftPoller implements Runnable {
     String name = map.shape().name();
     try {
       NftMaps from = openMapsIfNeeded();
-      long begin = readScanCostClockNanos(from);
+      long begin = cpuOrElapsedTimeNanos(from);
       NftMapScan scan = new NftMapScan(map, clock.behindMillis(), () -> stopped);
       boolean same = fullScan ? scan.scanAll(from) : scan.lookUpExpiringElements(from);
-      long cost = readScanCostClockNanos(from) - begin;
+      long cost = cpuOrElapsedTimeNanos(from) - begin;
       long now = System.nanoTime();
       map.scheduleExpiryCheck(now, cost);
       health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
@@ -285,8 +285,8 @@ final class NftPoller implements Runnable {
    * the external nft program does the scan, elapsed time is used, because the program's CPU time is
    * unavailable.
    */
-  private static long readScanCostClockNanos(NftMaps from) {
-    return from instanceof NftProgramMaps ? System.nanoTime() : ProcessorTime.nanos();
+  private static long cpuOrElapsedTimeNanos(NftMaps maps) {
+    return maps instanceof NftProgramMaps ? System.nanoTime() : ProcessorTime.nanos();
   }
 
   private void updateMapFullWarning(NftMapTracker map) {

@@ -82,7 +82,7 @@ final class NftProgram {
         throw new IOException(
             program + " did not exit within " + TIMEOUT.toSeconds() + " s and was killed");
       }
-      child.leaveRunning();
+      child.disableAutomaticKill();
       return exit == 0 || !errorLines.isEmpty()
           ? errorLines
           : List.of("nft exited with code " + exit);

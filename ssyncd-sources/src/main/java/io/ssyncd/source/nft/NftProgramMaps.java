@@ -109,7 +109,7 @@ final class NftProgramMaps implements NftMaps {
       for (Bytes key : keys) {
         // Use one command per key, because nft reports only one missing key per command.
         script.endCommand();
-        script.add("delete element " + map.name(), key, text.formatKey(key));
+        script.appendElementToCommand("delete element " + map.name(), key, text.formatKey(key));
       }
       Set<Bytes> missing =
           parseRefusals(map, script, nft.dryRun(script.build())).stream()
@@ -154,11 +154,14 @@ final class NftProgramMaps implements NftMaps {
     NftElementSyntax text = new NftElementSyntax(map);
     NftScriptBuilder script = new NftScriptBuilder();
     for (Bytes key : delete) {
-      script.add("delete element " + map.name(), key, text.formatKey(key));
+      script.appendElementToCommand("delete element " + map.name(), key, text.formatKey(key));
     }
     for (Element element : add) {
       text.formatIfUnexpired(element)
-          .ifPresent(each -> script.add("create element " + map.name(), element.key(), each));
+          .ifPresent(
+              each ->
+                  script.appendElementToCommand(
+                      "create element " + map.name(), element.key(), each));
     }
     return script.isEmpty()
         ? List.of()

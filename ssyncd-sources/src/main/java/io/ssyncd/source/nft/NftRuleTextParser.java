@@ -33,7 +33,7 @@ final class NftRuleTextParser {
     } else if (chain != null) {
       parseStatement(QUOTED.matcher(line).replaceAll("").strip(), chain);
     } else if (line.startsWith("\tflags ") && line.contains("dormant")) {
-      graph.setDormant();
+      graph.markTableDormant();
     }
   }
 

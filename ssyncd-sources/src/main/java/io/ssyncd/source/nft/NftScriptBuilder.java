@@ -30,7 +30,7 @@ final class NftScriptBuilder {
    * Appends an element to a command such as {@code delete element inet shop clients}, starting a
    * new command if necessary.
    */
-  void add(String commandPrefix, Bytes key, String element) {
+  void appendElementToCommand(String commandPrefix, Bytes key, String element) {
     if (elementsInCommand == 0
         || elementsInCommand == MAX_ELEMENTS_PER_COMMAND
         || !commandPrefix.equals(command)) {

@@ -62,7 +62,8 @@ record NftSetDeclaration(
         case 9 -> size = (int) from.nestedAttributes().readNumber(1);
         case 11 -> timeoutMs = from.readNumber();
         case 16 -> handle = from.readNumber();
-        case 17 -> limit = NftElementLimits.limitNameOf(from.nestedAttributes());
+        case 17 ->
+            limit = NftElementLimits.readNameIfExpressionLimitsTraffic(from.nestedAttributes());
         case 18 -> limit = NftElementLimits.findLimit(from.nestedAttributes());
         default -> {
           // Ignore all remaining attributes of the set declaration, because they do not affect the

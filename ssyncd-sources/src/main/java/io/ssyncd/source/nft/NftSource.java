@@ -114,7 +114,7 @@ public final class NftSource implements SessionSource {
   }
 
   @Override
-  public boolean supportsStandby() {
+  public boolean canReportChangesOnFollower() {
     return true;
   }
 
@@ -123,10 +123,14 @@ public final class NftSource implements SessionSource {
    * separate counters and warnings, because the source's status describes only the leader's work.
    */
   @Override
-  public synchronized void startStandby(StandbyIntake intake, long sinceMs) {
+  public synchronized void startReportingChangesOnFollower(StandbyIntake intake, long sinceMs) {
     Intake packets =
         new StandbyAdapter(
-            intake, sinceMs, element -> standbyElements.isFromClient(element, intake.table()));
+            intake,
+            sinceMs,
+            element ->
+                standbyElements.wasCreatedOrRefreshedByClientPacket(
+                    element, intake.replicatedState()));
     SourceHealth own = new SourceHealth(SLOW_SCAN_INTERVAL);
     startPoller(
         new NftPoller(config, opener, wasRecreated, packets, own, new WriteBack(), clock, newFlows),
@@ -134,8 +138,8 @@ public final class NftSource implements SessionSource {
   }
 
   @Override
-  public SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {
-    return standbyElements.reconcile(local, replicated);
+  public SessionRecord resolveBackendConflict(SessionRecord local, SessionRecord replicated) {
+    return standbyElements.chooseLocalOrReplicatedRecord(local, replicated);
   }
 
   private void startPoller(NftPoller newPoller, PollerMode mode) {

@@ -25,7 +25,7 @@ final class NftStandbyChangeFilter {
   }
 
   /** Returns whether a client packet created or refreshed the element. */
-  boolean isFromClient(SessionRecord element, TableView table) {
+  boolean wasCreatedOrRefreshedByClientPacket(SessionRecord element, TableView table) {
     SessionRecord sent = written.apply(element.key());
     if (isElementUnchangedCopyOfRecord(sent, element)
         || isElementUnchangedCopyOfRecord(table.get(element.key()), element)) {
@@ -48,9 +48,9 @@ final class NftStandbyChangeFilter {
    * Resolves a conflict between a client's element in the local kernel and the client's replicated
    * record. The replicated record wins if it has not expired and this host created the local
    * element only recently. Otherwise the local element wins. See {@link
-   * io.ssyncd.node.SessionSource#reconcile}.
+   * io.ssyncd.node.SessionSource#resolveBackendConflict}.
    */
-  SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {
+  SessionRecord chooseLocalOrReplicatedRecord(SessionRecord local, SessionRecord replicated) {
     boolean live =
         NftEntry.of(replicated).filter(entry -> entry.endMs() > local.usedMs()).isPresent();
     if (!live || !created.wasCreatedRecently(local.key(), local.usedMs())) {

@@ -45,7 +45,7 @@ final class ImportKeyMapper {
   }
 
   /** Returns the replicated record for a key from the legacy master, or null if there is none. */
-  @Nullable SessionRecord findReplicated(SessionKey fromMaster) {
+  @Nullable SessionRecord findReplicatedRecord(SessionKey fromMaster) {
     return intake.table().get(toReplicatedKey(fromMaster));
   }
 }

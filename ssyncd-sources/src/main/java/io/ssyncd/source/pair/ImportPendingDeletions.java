@@ -73,7 +73,7 @@ final class ImportPendingDeletions {
    * Returns when the record was last used, as far as the legacy master knew when it deleted the
    * record. A deletion must be pending for the key.
    */
-  long masterLastUsedMs(SessionKey key) {
+  long lastUseKnownToLegacyMasterMs(SessionKey key) {
     return Objects.requireNonNull(pending.get(key), "no deletion is pending for this key")
         .masterLastUsedMs();
   }

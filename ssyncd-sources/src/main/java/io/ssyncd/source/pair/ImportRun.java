@@ -357,9 +357,9 @@ public final class ImportRun {
         importer.importedKeys().countsByScope(),
         dump.endReason() == DumpEnd.How.NOT_YET
             ? 0
-            : importer.importedKeys().countNotSeenSince(importer.connectionCount()),
+            : importer.importedKeys().countKeysNotResentSinceConnection(importer.connectionCount()),
         importer.clearFrameCount(),
-        importer.clockEstimates(),
+        importer.timestampConversionReport(),
         into.refused());
   }
 }

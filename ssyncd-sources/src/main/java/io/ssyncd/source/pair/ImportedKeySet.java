@@ -32,14 +32,15 @@ final class ImportedKeySet {
    * Remembers the key of an imported record. Returns true if the key was new and there was capacity
    * for it.
    *
-   * @param connection the sequence number of the connection on which the legacy master sent the key
+   * @param lastSeenOnConnectionNumber the sequence number of the connection on which the legacy
+   *     master sent the key
    */
-  boolean add(SessionKey key, int connection) {
+  boolean add(SessionKey key, int lastSeenOnConnectionNumber) {
     if (lastConnectionByKey.size() >= capacity && !lastConnectionByKey.containsKey(key)) {
       overflows++;
       return false;
     }
-    if (lastConnectionByKey.put(key, connection) != null) {
+    if (lastConnectionByKey.put(key, lastSeenOnConnectionNumber) != null) {
       return false;
     }
     countByGroup.merge(ImportRecordGroup.of(key), 1, Integer::sum);
@@ -73,8 +74,8 @@ final class ImportedKeySet {
    * Returns how many imported keys the legacy master has not sent again since the connection with
    * the given sequence number began. Each reconnect increments that number.
    */
-  long countNotSeenSince(int connection) {
-    return lastConnectionByKey.values().stream().filter(last -> last < connection).count();
+  long countKeysNotResentSinceConnection(int connectionNumber) {
+    return lastConnectionByKey.values().stream().filter(last -> last < connectionNumber).count();
   }
 
   /** Returns how often a key was not tracked because the capacity was reached. */

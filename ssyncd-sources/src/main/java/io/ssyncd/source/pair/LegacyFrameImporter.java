@@ -178,14 +178,14 @@ final class LegacyFrameImporter {
    * nothing. Does nothing unless the record was imported earlier or already exists in the cluster.
    */
   private void trackKeyOfSkippedFrame(SessionKey key) {
-    if (importedKeys.contains(key) || keyMapper.findReplicated(key) != null) {
+    if (importedKeys.contains(key) || keyMapper.findReplicatedRecord(key) != null) {
       boolean unused = importedKeys.add(key, connection);
     }
   }
 
   private void onDeletion(SessionKey key, DeletionTiming deletion) throws ImportOverException {
     boolean waits = key instanceof RecentKey recent && entries.isTracked(recent);
-    if (keyMapper.findReplicated(key) == null && !importedKeys.contains(key) && !waits) {
+    if (keyMapper.findReplicatedRecord(key) == null && !importedKeys.contains(key) && !waits) {
       countersFor(key).unchanged++;
       return;
     }
@@ -193,7 +193,9 @@ final class LegacyFrameImporter {
       remove(key);
     } else {
       pendingDeletions.add(
-          key, clock.steadyMillis() + options.deleteHold().toMillis(), masterLastUsedMs(key));
+          key,
+          clock.steadyMillis() + options.deleteHold().toMillis(),
+          lastUseKnownToLegacyMasterMs(key));
     }
   }
 
@@ -201,12 +203,12 @@ final class LegacyFrameImporter {
    * Returns when the record was last used, as far as the legacy master knew when it deleted the
    * record.
    */
-  private long masterLastUsedMs(SessionKey key) {
+  private long lastUseKnownToLegacyMasterMs(SessionKey key) {
     OptionalLong masterTime =
         key instanceof HttpKey http
-            ? sessions.masterLastAccessMs(http)
-            : entries.masterLastSeenMs((RecentKey) key);
-    SessionRecord replicated = keyMapper.findReplicated(key);
+            ? sessions.lastAccessKnownToLegacyMasterMs(http)
+            : entries.lastPacketKnownToLegacyMasterMs((RecentKey) key);
+    SessionRecord replicated = keyMapper.findReplicatedRecord(key);
     return masterTime.orElseGet(
         () -> replicated == null ? clock.millis() : earliestPossibleLastUseMs(replicated));
   }
@@ -216,9 +218,10 @@ final class LegacyFrameImporter {
    * did.
    */
   private boolean hasClusterSeenLaterUseThanMaster(SessionKey key) {
-    SessionRecord replicated = keyMapper.findReplicated(key);
+    SessionRecord replicated = keyMapper.findReplicatedRecord(key);
     return replicated != null
-        && earliestPossibleLastUseMs(replicated) > pendingDeletions.masterLastUsedMs(key);
+        && earliestPossibleLastUseMs(replicated)
+            > pendingDeletions.lastUseKnownToLegacyMasterMs(key);
   }
 
   private static long earliestPossibleLastUseMs(SessionRecord record) {
@@ -304,12 +307,12 @@ final class LegacyFrameImporter {
     return importedKeys;
   }
 
-  ImportReport.Time clockEstimates() {
+  ImportReport.Time timestampConversionReport() {
     return new ImportReport.Time(
         jiffies.jiffiesPerSecond(),
-        jiffies.measuredRate(),
-        jiffies.hasLiveSample(),
-        sessions.smallestTimestampLagMs());
+        jiffies.measuredJiffiesPerSecond(),
+        jiffies.hasTimestampFromLiveUpdate(),
+        sessions.minLiveUpdateLagBehindLocalClockMs());
   }
 
   SortedMap<Kind, ImportReport.Counts> counts() {

@@ -142,11 +142,12 @@ final class LegacyFrameParser {
   }
 
   private static void requireValidFarmOrTableName(
-      FarmOrTableNameParser check, String name, String reason) throws FrameRefusedException {
+      FarmOrTableNameParser nameParser, String name, String refusalReason)
+      throws FrameRefusedException {
     try {
-      Scope unused = check.parse(name);
+      Scope unused = nameParser.parse(name);
     } catch (IllegalArgumentException e) {
-      throw new FrameRefusedException(reason);
+      throw new FrameRefusedException(refusalReason);
     }
   }
 
@@ -174,10 +175,10 @@ final class LegacyFrameParser {
     return Bytes.read(in, length);
   }
 
-  private static String readName(ByteBuffer in, int length, String reason)
+  private static String readName(ByteBuffer in, int length, String refusalReason)
       throws FrameRefusedException {
     if (length < 0) {
-      throw new FrameRefusedException(reason);
+      throw new FrameRefusedException(refusalReason);
     }
     if (in.remaining() < length) {
       throw new BufferUnderflowException();
@@ -187,7 +188,7 @@ final class LegacyFrameParser {
     try {
       return StandardCharsets.UTF_8.newDecoder().decode(utf8).toString();
     } catch (CharacterCodingException e) {
-      throw new FrameRefusedException(reason);
+      throw new FrameRefusedException(refusalReason);
     }
   }
 }

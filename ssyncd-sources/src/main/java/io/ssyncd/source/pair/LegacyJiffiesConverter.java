@@ -158,7 +158,7 @@ final class LegacyJiffiesConverter {
    * Resets the estimate and returns true if the legacy master has rebooted, which shows as a dump
    * whose newest timestamp is lower than an earlier one. Call only after a dump is complete.
    */
-  boolean resetIfRebooted() {
+  boolean resetIfLegacyMasterRebooted() {
     if (connectionEstimate.newest == Long.MIN_VALUE
         || connectionEstimate.newest >= overallEstimate.newest) {
       return false;
@@ -183,7 +183,7 @@ final class LegacyJiffiesConverter {
   /** Returns the estimated wall-clock time at which the master's jiffies counter was zero. */
   private long estimateJiffiesOriginMs() {
     boolean contradicted =
-        hasLiveSample() && liveEstimate.zeroMs - overallEstimate.zeroMs > SLACK_MS;
+        hasTimestampFromLiveUpdate() && liveEstimate.zeroMs - overallEstimate.zeroMs > SLACK_MS;
     return contradicted ? liveEstimate.zeroMs : overallEstimate.zeroMs;
   }
 
@@ -192,7 +192,7 @@ final class LegacyJiffiesConverter {
    * its dump. Such a timestamp is fresh, so the conversion from jiffies to wall-clock time is then
    * accurate to 2 s.
    */
-  boolean hasLiveSample() {
+  boolean hasTimestampFromLiveUpdate() {
     return firstLiveMs >= 0;
   }
 
@@ -200,7 +200,7 @@ final class LegacyJiffiesConverter {
    * Returns the tick rate measured from live updates. Empty until they span {@value
    * #MIN_MEASUREMENT_MS} ms, or if no standard rate matches.
    */
-  OptionalInt measuredRate() {
+  OptionalInt measuredJiffiesPerSecond() {
     long span = lastLiveMs - firstLiveMs;
     if (firstLiveMs < 0 || span < MIN_MEASUREMENT_MS) {
       return OptionalInt.empty();

@@ -55,12 +55,12 @@ public final class PairDecoder {
       if (toSkip > 0) {
         skipOversizedFrame(in, out);
       } else if (bufferedBytes < HEADER_BYTES) {
-        bufferUpTo(in, HEADER_BYTES);
+        fillFrameBufferToLength(in, HEADER_BYTES);
         if (bufferedBytes == HEADER_BYTES) {
           parseHeader(out);
         }
       } else {
-        bufferUpTo(in, length);
+        fillFrameBufferToLength(in, length);
         if (bufferedBytes == length) {
           emitFrame(fields.parse(frame, length, offset), out);
         }
@@ -68,7 +68,7 @@ public final class PairDecoder {
     }
   }
 
-  private void bufferUpTo(ByteBuffer in, int targetLength) {
+  private void fillFrameBufferToLength(ByteBuffer in, int targetLength) {
     int part = Math.min(in.remaining(), targetLength - bufferedBytes);
     in.get(frame, bufferedBytes, part);
     bufferedBytes += part;

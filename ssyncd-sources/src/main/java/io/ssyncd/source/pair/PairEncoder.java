@@ -75,12 +75,12 @@ public final class PairEncoder {
     to.put((byte) session.address().length());
     session.address().writeTo(to);
     writeU64(Math.floorDiv(session.lastAccessMs(), 1000L), to);
-    writeLength(from, to);
+    fillInFrameLengthField(from, to);
   }
 
   /** Appends a frame that deletes a Pound session. */
   public static void sessionGone(HttpKey key, ByteBuffer to) {
-    writeLength(beginSessionFrame(LegacyFrameFormat.ACTION_DELETE, key, 0, to), to);
+    fillInFrameLengthField(beginSessionFrame(LegacyFrameFormat.ACTION_DELETE, key, 0, to), to);
   }
 
   /** Appends a frame that deletes all sessions of a farm. */
@@ -90,7 +90,7 @@ public final class PairEncoder {
       writeU32(0, to);
     }
     to.put((byte) 0);
-    writeLength(from, to);
+    fillInFrameLengthField(from, to);
   }
 
   /**
@@ -106,14 +106,14 @@ public final class PairEncoder {
       writeU64(stamp, to);
     }
     writeTableName(key.table(), to);
-    writeLength(from, to);
+    fillInFrameLengthField(from, to);
   }
 
   /** Appends a frame that deletes an xt_recent entry. */
   public static void entryGone(RecentKey key, ByteBuffer to) {
     int from = beginRecentFrame(LegacyFrameFormat.RECENT_DELETE, key, to);
     writeTableName(key.table(), to);
-    writeLength(from, to);
+    fillInFrameLengthField(from, to);
   }
 
   /**
@@ -124,7 +124,7 @@ public final class PairEncoder {
     int from = writeHeader(LegacyFrameFormat.TYPE_RECENT, to);
     to.put((byte) LegacyFrameFormat.RECENT_FLUSH);
     writeTableName(table, to);
-    writeLength(from, to);
+    fillInFrameLengthField(from, to);
   }
 
   private static int beginSessionFrame(int action, HttpKey key, long backend, ByteBuffer to) {
@@ -163,7 +163,7 @@ public final class PairEncoder {
     return from;
   }
 
-  private static void writeLength(int frameStart, ByteBuffer to) {
+  private static void fillInFrameLengthField(int frameStart, ByteBuffer to) {
     int length = to.position() - frameStart;
     to.put(frameStart + 3, (byte) length).put(frameStart + 4, (byte) (length >> 8));
   }

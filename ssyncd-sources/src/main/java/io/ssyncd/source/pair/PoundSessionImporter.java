@@ -57,7 +57,7 @@ final class PoundSessionImporter {
       return null;
     }
     HttpSession labelled = keyMapper.toReplicatedSession(session);
-    return keyMapper.findReplicated(session.key()) instanceof HttpSession known
+    return keyMapper.findReplicatedRecord(session.key()) instanceof HttpSession known
         ? sessionIfUpdateNeedsReplication(labelled, known, ttlMs)
         : labelled;
   }
@@ -86,7 +86,7 @@ final class PoundSessionImporter {
    * Returns the session's last access according to the legacy master, or empty if the session is
    * not tracked.
    */
-  OptionalLong masterLastAccessMs(HttpKey key) {
+  OptionalLong lastAccessKnownToLegacyMasterMs(HttpKey key) {
     Long lastAccessMs = masterLastAccessMs.get(key);
     return lastAccessMs == null ? OptionalLong.empty() : OptionalLong.of(lastAccessMs);
   }
@@ -100,7 +100,7 @@ final class PoundSessionImporter {
    * expiry.
    */
   boolean hasExpired(HttpKey key) {
-    return keyMapper.findReplicated(key) instanceof HttpSession known
+    return keyMapper.findReplicatedRecord(key) instanceof HttpSession known
         && isExpired(known, ttlMs(key), clock.millis());
   }
 
@@ -147,7 +147,7 @@ final class PoundSessionImporter {
    * Returns the smallest observed lag of a live session's timestamp behind this host's clock, or
    * empty before the first live update.
    */
-  OptionalLong smallestTimestampLagMs() {
+  OptionalLong minLiveUpdateLagBehindLocalClockMs() {
     return lagMs == Long.MAX_VALUE ? OptionalLong.empty() : OptionalLong.of(lagMs);
   }
 

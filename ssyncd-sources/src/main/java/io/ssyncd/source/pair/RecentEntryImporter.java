@@ -72,7 +72,7 @@ final class RecentEntryImporter {
 
   /** Checks whether the legacy master has rebooted. Called once its dump is complete. */
   void onDumpComplete() {
-    if (jiffies.resetIfRebooted()) {
+    if (jiffies.resetIfLegacyMasterRebooted()) {
       firstConnectionSinceReboot = connection;
     }
   }
@@ -87,7 +87,7 @@ final class RecentEntryImporter {
    * Returns the time of the entry's last packet according to the legacy master, or empty if the
    * entry is not tracked.
    */
-  OptionalLong masterLastSeenMs(RecentKey key) {
+  OptionalLong lastPacketKnownToLegacyMasterMs(RecentKey key) {
     EntryWithJiffiesTimestamps row = rawEntries.get(key);
     return row == null
         ? OptionalLong.empty()

@@ -42,7 +42,7 @@ public final class StandbyAdapter implements Intake {
 
   @Override
   public TableView table() {
-    return target.table();
+    return target.replicatedState();
   }
 
   @Override

@@ -49,7 +49,7 @@ final class DumpEndDetector {
      * has finished sending the dump. Returns false without sending if another thread is currently
      * sending.
      */
-    boolean trySendMarker() throws IOException;
+    boolean trySendEndOfDumpMarker() throws IOException;
   }
 
   /**
@@ -123,7 +123,7 @@ final class DumpEndDetector {
    * Handles a canary that Pound reported. A canary is a dummy session that ssyncd writes before a
    * dump to check that Pound sends events. The canary may belong to this dump or to an earlier one.
    */
-  void onCanary(HttpKey key) {
+  void onCanarySessionReported(HttpKey key) {
     if (key.equals(canary)) {
       canarySeen = true;
     } else {
@@ -144,8 +144,8 @@ final class DumpEndDetector {
       remaining -= bytesRead;
     }
     switch (step) {
-      case REQUESTED -> sendMarkerIfReady(nowNanos, socket);
-      case MARKER_SENT -> startDrainingIfMarkerRead(socket);
+      case REQUESTED -> sendEndMarkerIfPoundReadDumpRequest(nowNanos, socket);
+      case MARKER_SENT -> startDrainingIfPoundReadEndMarker(socket);
       default -> {}
     }
     boolean drained = step == DumpPhase.DRAINING && remaining <= 0;
@@ -158,7 +158,8 @@ final class DumpEndDetector {
         generation, drained ? Dump.End.MARKER : Dump.End.QUIET, determineEventLiveness(), nowNanos);
   }
 
-  private void sendMarkerIfReady(long nowNanos, DumpSocket socket) throws IOException {
+  private void sendEndMarkerIfPoundReadDumpRequest(long nowNanos, DumpSocket socket)
+      throws IOException {
     OptionalInt unsent = socket.sendQueueBytes();
     if (unsent.isEmpty()) {
       step = DumpPhase.AWAITING_SILENCE;
@@ -166,13 +167,13 @@ final class DumpEndDetector {
       long readNanos = requestReadNanos == null ? nowNanos : requestReadNanos;
       requestReadNanos = readNanos;
       boolean apart = canarySeen || nowNanos - readNanos >= MARKER_DELAY_NANOS;
-      if (apart && socket.trySendMarker()) {
+      if (apart && socket.trySendEndOfDumpMarker()) {
         step = DumpPhase.MARKER_SENT;
       }
     }
   }
 
-  private void startDrainingIfMarkerRead(DumpSocket socket) {
+  private void startDrainingIfPoundReadEndMarker(DumpSocket socket) {
     OptionalInt unsent = socket.sendQueueBytes();
     // Check for a hang-up after reading the queue size, because the kernel also empties the send
     // queue when Pound dies.

@@ -25,7 +25,8 @@ final class EventStreamCheck {
    *
    * @return the number of consecutive failed checks of this process
    */
-  synchronized int recordFailure(PeerProcess checkedProcess, long nowNanos) {
+  synchronized int recordFailureAndReturnConsecutiveCount(
+      PeerProcess checkedProcess, long nowNanos) {
     consecutiveFailures = checkedProcess.equals(process) ? consecutiveFailures + 1 : 1;
     process = checkedProcess;
     if (consecutiveFailures == 1) {

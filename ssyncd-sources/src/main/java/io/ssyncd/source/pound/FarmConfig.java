@@ -190,7 +190,7 @@ public record FarmConfig(
    * @return empty if the session may be written
    */
   public Optional<Reason> refusal(HttpSession session, long nowMs) {
-    Optional<Reason> misplaced = findPositionMismatch(session);
+    Optional<Reason> misplaced = explainWhySessionDoesNotFitConfig(session);
     if (misplaced.isPresent()) {
       return misplaced;
     }
@@ -212,7 +212,7 @@ public record FarmConfig(
    * Returns why the session's listener, service or backend position does not match this
    * configuration, or empty if all match.
    */
-  Optional<Reason> findPositionMismatch(HttpSession session) {
+  Optional<Reason> explainWhySessionDoesNotFitConfig(HttpSession session) {
     HttpKey key = session.key();
     if (key.listener() >= listeners.size()) {
       return Optional.of(Reason.UNKNOWN_LISTENER);

@@ -30,14 +30,14 @@ final class FarmConfigCache {
   }
 
   /** Returns the saved configuration if it belongs to the given Pound process. */
-  Optional<PoundFarm> load(PeerProcess monitor) {
+  Optional<PoundFarm> load(PeerProcess poundParentProcess) {
     Path file = cacheFilePath();
     try {
       String first;
       try (var lines = Files.newBufferedReader(file, StandardCharsets.ISO_8859_1)) {
         first = lines.readLine();
       }
-      return processHeader(monitor).equals(first)
+      return processHeader(poundParentProcess).equals(first)
           ? Optional.of(PoundFarm.read(file, farm))
           : Optional.empty();
     } catch (NoSuchFileException e) {
@@ -53,9 +53,10 @@ final class FarmConfigCache {
   }
 
   /** Saves the configuration of the given Pound process, replacing any earlier copy. */
-  void save(PeerProcess monitor, PoundFarm loadedConfig) {
+  void save(PeerProcess poundParentProcess, PoundFarm loadedConfig) {
     try {
-      String text = processHeader(monitor) + "\n" + loadedConfig.configLinesAffectingSessions();
+      String text =
+          processHeader(poundParentProcess) + "\n" + loadedConfig.configLinesAffectingSessions();
       writePrivateFile(cacheFilePath(), text.getBytes(StandardCharsets.ISO_8859_1));
     } catch (IOException e) {
       log.warn(
@@ -83,8 +84,8 @@ final class FarmConfigCache {
     return directory.resolve(farm + ".cfg");
   }
 
-  private static String processHeader(PeerProcess monitor) throws IOException {
+  private static String processHeader(PeerProcess poundParentProcess) throws IOException {
     String boot = Files.readString(BOOT_ID_FILE, StandardCharsets.US_ASCII).strip();
-    return "# " + boot + " " + monitor.pid() + " " + monitor.startTicks();
+    return "# " + boot + " " + poundParentProcess.pid() + " " + poundParentProcess.startTicks();
   }
 }

@@ -283,7 +283,7 @@ public final class FarmFile {
   boolean isExpired(HttpSession session, HostClock clock) {
     long ttl = ttlMs(session.key());
     return ttl > 0
-        && session.lastAccessMs() / 1000 + ttl / 1000 < clock.clusterMillis() / 1000
+        && session.lastAccessMs() / 1000 + ttl / 1000 < clock.clusterTimeMillis() / 1000
         && !clock.wasSetForwardWithin(ttl);
   }
 

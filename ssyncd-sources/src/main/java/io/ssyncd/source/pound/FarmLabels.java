@@ -85,8 +85,8 @@ final class FarmLabels {
     }
 
     /** Converts a session key of this service from pound.cfg positions to labels (stable IDs). */
-    HttpKey toKeyWithStableIds(HttpKey positions) {
-      return new HttpKey(positions.farm(), port, label, positions.key());
+    HttpKey toKeyWithStableIds(HttpKey positionalKey) {
+      return new HttpKey(positionalKey.farm(), port, label, positionalKey.key());
     }
 
     /** Converts a session key of this service from labels (stable IDs) to pound.cfg positions. */
@@ -113,7 +113,8 @@ final class FarmLabels {
     Map<ServiceKey, List<CandidateServiceForStableId>> owners = new HashMap<>();
     for (PoundServiceIdentity names : services) {
       ServiceWithStableIds service = new ServiceWithStableIds(names, serviceConfig(config, names));
-      int number = equal.merge(names.port() + " " + names.combinedIdentity(), 1, Integer::sum);
+      int number =
+          equal.merge(names.port() + " " + names.joinAddressNameAndRequestRules(), 1, Integer::sum);
       backendsByPort
           .computeIfAbsent(service.port, p -> new HashSet<>())
           .addAll(service.backendPositions.keySet());
@@ -166,8 +167,8 @@ final class FarmLabels {
    * Returns the service that the key's labels (stable IDs) identify, or null if they match no
    * service or several.
    */
-  @Nullable ServiceWithStableIds findServiceByStableId(HttpKey labels) {
-    return byLabel.get(ServiceKey.of(labels));
+  @Nullable ServiceWithStableIds findServiceByStableId(HttpKey keyWithStableIds) {
+    return byLabel.get(ServiceKey.of(keyWithStableIds));
   }
 
   /** Returns whether the key's labels (stable IDs) match more than one service. */
@@ -179,8 +180,8 @@ final class FarmLabels {
    * Returns whether any service on the given listener port has the given backend. The port and the
    * backend are passed as labels, the stable IDs that replicated sessions use.
    */
-  boolean hasBackend(long port, long backend) {
-    return backendsByPort.getOrDefault(port, Set.of()).contains(backend);
+  boolean hasBackend(long listenerStableId, long backendStableId) {
+    return backendsByPort.getOrDefault(listenerStableId, Set.of()).contains(backendStableId);
   }
 
   private static long hashToStableId(String text) {

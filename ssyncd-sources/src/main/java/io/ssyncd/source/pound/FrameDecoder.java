@@ -108,7 +108,7 @@ public final class FrameDecoder {
         continuePartialFrame(stream, in, out);
         continue;
       }
-      int length = parse(stream);
+      int length = parseFrameAndReturnLength(stream);
       if (length == INCOMPLETE) {
         partialFrame.limit(in.remaining());
         in.get(partialBytes, 0, partialFrame.limit());
@@ -126,7 +126,7 @@ public final class FrameDecoder {
     int more = Math.min(in.remaining(), partialBytes.length - before);
     stream.get(stream.position(), partialBytes, before, more);
     partialFrame.limit(before + more);
-    int length = parse(partialFrame);
+    int length = parseFrameAndReturnLength(partialFrame);
     if (length == INCOMPLETE) {
       in.position(in.position() + more);
       return;
@@ -151,7 +151,7 @@ public final class FrameDecoder {
    * Returns the frame's length, or {@link #INCOMPLETE}. Fields are validated in order as they
    * arrive, so the first error does not depend on how the stream is split.
    */
-  private int parse(ByteBuffer in) throws MalformedFrameException {
+  private int parseFrameAndReturnLength(ByteBuffer in) throws MalformedFrameException {
     int from = in.position();
     int end = in.limit();
     validateHeader(in, from, end);

@@ -41,7 +41,7 @@ public final class FrameEncoder {
    */
   public static int syncRequest(String farm, ByteBuffer to) {
     int from = writeHeader(PoundFrameFormat.ACTION_SYNC_REQUEST, farm, to);
-    return writeLength(from, to);
+    return fillInFrameLengthField(from, to);
   }
 
   /**
@@ -52,7 +52,7 @@ public final class FrameEncoder {
     int from = writeHeader(PoundFrameFormat.ACTION_IGNORED, farm, to);
     writeIds(0, 0, 0, to);
     writeCString(Bytes.utf8("-"), to);
-    return writeLength(from, to);
+    return fillInFrameLengthField(from, to);
   }
 
   /**
@@ -74,7 +74,7 @@ public final class FrameEncoder {
     writeCString(key.key(), to);
     writeCString(session.address(), to);
     writeU64(Math.max(1, Math.floorDiv(session.lastAccessMs(), 1000L)), to);
-    return writeLength(from, to);
+    return fillInFrameLengthField(from, to);
   }
 
   /** Returns whether Pound accepts the bytes as a session key: 1 to 254 bytes without a NUL. */
@@ -137,7 +137,7 @@ public final class FrameEncoder {
    * Fills in the frame's length field and returns the length. Pound relies on this field in the
    * frames it receives.
    */
-  private static int writeLength(int frameStart, ByteBuffer to) {
+  private static int fillInFrameLengthField(int frameStart, ByteBuffer to) {
     int length = to.position() - frameStart;
     to.put(frameStart + PoundFrameFormat.LENGTH_OFFSET, (byte) length);
     to.put(frameStart + PoundFrameFormat.LENGTH_OFFSET + 1, (byte) (length >> 8));

@@ -102,7 +102,7 @@ final class LoadedPoundConfigTracker {
     if (peer.process().pid() == ProcessHandle.current().pid()) {
       return configLoadedByPoundSimulator(peer);
     }
-    PeerProcess monitor = peer.process().findMonitor().orElse(null);
+    PeerProcess monitor = peer.process().findPoundParentProcess().orElse(null);
     LoadedConfig before = last;
     if (before != null && before.monitor().equals(monitor)) {
       return before.farm();
@@ -110,7 +110,10 @@ final class LoadedPoundConfigTracker {
     PoundFarm found =
         monitor == null
             ? null
-            : cache.flatMap(copy -> copy.load(monitor)).map(this::preferLiveFile).orElse(null);
+            : cache
+                .flatMap(copy -> copy.load(monitor))
+                .map(this::preferEquivalentLiveConfig)
+                .orElse(null);
     if (found == null) {
       boolean forked = monitor != null && !monitor.equals(peer.process());
       found = findConfigOnDiskAt(peer.configuredAtMs(), forked ? FORK_SLACK_MS : START_SLACK_MS);
@@ -126,12 +129,12 @@ final class LoadedPoundConfigTracker {
    * Prefers the live configuration file over the cached copy when both are equal, so that messages
    * show the real path.
    */
-  private PoundFarm preferLiveFile(PoundFarm copy) {
+  private PoundFarm preferEquivalentLiveConfig(PoundFarm cachedConfig) {
     return versions.stream()
         .map(ConfigVersion::farm)
-        .filter(copy::isEquivalentTo)
+        .filter(cachedConfig::isEquivalentTo)
         .findFirst()
-        .orElse(copy);
+        .orElse(cachedConfig);
   }
 
   private @Nullable PoundFarm findConfigOnDiskAt(long timeMs, long toleranceMs) {

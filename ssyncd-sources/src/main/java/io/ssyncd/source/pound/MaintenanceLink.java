@@ -117,7 +117,7 @@ public final class MaintenanceLink {
     }
     AppliedOverrides last = applied;
     if (known().isPresent()
-        && (last == null || !Objects.equals(last.process(), link.lastProcess()))) {
+        && (last == null || !Objects.equals(last.process(), link.lastConnectedPoundProcess()))) {
       // The saved list of disabled and enabled services and backends has not been applied to this
       // Pound process yet. Apply the list instead of polling Pound, because the poll result would
       // replace the saved list.
@@ -131,9 +131,9 @@ public final class MaintenanceLink {
           // output may come from a restarted Pound.
           == connection) {
         learn(now.encode());
-        applied = new AppliedOverrides(link.lastProcess(), now.encode());
+        applied = new AppliedOverrides(link.lastConnectedPoundProcess(), now.encode());
       }
-      failure = now.containsAllOverrides() ? null : tooManyOverridesWarning();
+      failure = now.isComplete() ? null : tooManyOverridesWarning();
     } catch (IOException e) {
       recordFailure("cannot read which services and backends are disabled in Pound", e);
     }
@@ -151,14 +151,14 @@ public final class MaintenanceLink {
     if (encodedOverrides == null) {
       return List.of();
     }
-    AppliedOverrides now = new AppliedOverrides(link.lastProcess(), encodedOverrides);
+    AppliedOverrides now = new AppliedOverrides(link.lastConnectedPoundProcess(), encodedOverrides);
     if (now.equals(applied)) {
       return List.of();
     }
     List<String> changed = new ArrayList<>();
     try {
       for (Map.Entry<ComponentPosition, Boolean> each :
-          requiredChanges(farm, encodedOverrides).entrySet()) {
+          computeChangesToApplyOverrides(farm, encodedOverrides).entrySet()) {
         poundctl.run(PoundOverrides.poundctlArguments(each.getKey(), each.getValue()));
         changed.add((each.getValue() ? "disabled " : "enabled ") + farm.displayName(each.getKey()));
       }
@@ -178,11 +178,12 @@ public final class MaintenanceLink {
   public List<String> planned(PoundFarm farm) throws InterruptedException {
     Bytes encodedOverrides = known().orElse(null);
     if (encodedOverrides == null
-        || new AppliedOverrides(link.lastProcess(), encodedOverrides).equals(applied)) {
+        || new AppliedOverrides(link.lastConnectedPoundProcess(), encodedOverrides)
+            .equals(applied)) {
       return List.of();
     }
     try {
-      return requiredChanges(farm, encodedOverrides).entrySet().stream()
+      return computeChangesToApplyOverrides(farm, encodedOverrides).entrySet().stream()
           .map(each -> (each.getValue() ? "disable " : "enable ") + farm.displayName(each.getKey()))
           .toList();
     } catch (IOException e) {
@@ -191,8 +192,8 @@ public final class MaintenanceLink {
     }
   }
 
-  private Map<ComponentPosition, Boolean> requiredChanges(PoundFarm farm, Bytes encodedOverrides)
-      throws IOException, InterruptedException {
+  private Map<ComponentPosition, Boolean> computeChangesToApplyOverrides(
+      PoundFarm farm, Bytes encodedOverrides) throws IOException, InterruptedException {
     return PoundOverrides.decode(encodedOverrides)
         .computeEnableAndDisableChanges(farm, poundctl.readDisabledState());
   }

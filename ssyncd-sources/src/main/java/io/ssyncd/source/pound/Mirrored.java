@@ -89,11 +89,11 @@ public final class Mirrored {
   }
 
   /** Returns the version of the session that was last submitted to the cluster, or null. */
-  @Nullable HttpSession lastReplicated() {
+  @Nullable HttpSession lastVersionSubmittedToCluster() {
     return reported;
   }
 
-  void setLastReplicated(@Nullable HttpSession replicated) {
+  void setLastVersionSubmittedToCluster(@Nullable HttpSession replicated) {
     reported = replicated;
     mirror.updateReplicationState(session.key(), now -> now.reported = replicated);
   }
@@ -124,18 +124,18 @@ public final class Mirrored {
     writeBytes(key.key(), to);
   }
 
-  private static void writeBackendAndLastAccess(HttpSession of, ByteBuffer to) {
-    to.putInt((int) of.backend());
-    writeBytes(of.address(), to);
-    to.putLong(of.lastAccessMs());
+  private static void writeBackendAndLastAccess(HttpSession session, ByteBuffer to) {
+    to.putInt((int) session.backend());
+    writeBytes(session.address(), to);
+    to.putLong(session.lastAccessMs());
   }
 
-  private void writeOptionalVersion(@Nullable HttpSession other, ByteBuffer to) {
-    if (other == null || other.equals(session)) {
-      to.put((byte) (other == null ? 0 : 1));
+  private void writeOptionalVersion(@Nullable HttpSession version, ByteBuffer to) {
+    if (version == null || version.equals(session)) {
+      to.put((byte) (version == null ? 0 : 1));
     } else {
       to.put((byte) 2);
-      writeBackendAndLastAccess(other, to);
+      writeBackendAndLastAccess(version, to);
     }
   }
 

@@ -61,7 +61,7 @@ public record PeerProcess(long pid, long startTicks) {
   }
 
   /**
-   * Returns when this Pound read its configuration; see {@link #findMonitor}.
+   * Returns when this Pound read its configuration; see {@link #findPoundParentProcess}.
    *
    * @return wall-clock milliseconds, accurate to a few hundredths of a second; empty if the process
    *     has exited
@@ -73,7 +73,9 @@ public record PeerProcess(long pid, long startTicks) {
     }
     long first = line.get(0).startTicks();
     long ticks =
-        line.size() == 1 ? first : estimateConfigReadTicks(first, line.get(1).startTicks());
+        line.size() == 1
+            ? first
+            : estimateConfigReadTimeInTicksSinceBoot(first, line.get(1).startTicks());
     return estimateBootTimeMs().map(boot -> boot + ticks * (1000 / TICKS_PER_SECOND));
   }
 
@@ -91,7 +93,8 @@ public record PeerProcess(long pid, long startTicks) {
    * @param monitorStartTicks the monitor's start time
    * @param workerStartTicks the worker's start time
    */
-  static long estimateConfigReadTicks(long monitorStartTicks, long workerStartTicks) {
+  static long estimateConfigReadTimeInTicksSinceBoot(
+      long monitorStartTicks, long workerStartTicks) {
     return workerStartTicks - monitorStartTicks <= FIRST_WORKER_TICKS
         ? workerStartTicks
         : monitorStartTicks;
@@ -104,7 +107,7 @@ public record PeerProcess(long pid, long startTicks) {
    *
    * @return empty if this process has exited
    */
-  Optional<PeerProcess> findMonitor() {
+  Optional<PeerProcess> findPoundParentProcess() {
     return forkAncestry().stream()
         .findFirst()
         .map(stat -> new PeerProcess(stat.pid(), stat.startTicks()));

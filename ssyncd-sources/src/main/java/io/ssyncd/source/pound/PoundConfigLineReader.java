@@ -100,7 +100,7 @@ final class PoundConfigLineReader {
     return null;
   }
 
-  Instant newestModification() {
+  Instant newestFileModificationTime() {
     return newest;
   }
 

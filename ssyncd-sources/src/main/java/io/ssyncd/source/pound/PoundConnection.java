@@ -113,8 +113,8 @@ public final class PoundConnection {
    * Returns whether a frame was only partly sent. Nothing may then be sent to this Pound until it
    * has closed the connection.
    */
-  boolean isFrameTruncated() {
-    return sender.isFrameTruncated();
+  boolean didSendTimeOutMidFrame() {
+    return sender.didSendTimeOutMidFrame();
   }
 
   /**
@@ -143,7 +143,7 @@ public final class PoundConnection {
    * @throws MalformedFrameException if Pound sends invalid data
    */
   void readLoop(ByteBuffer buffer, DumpHandler onDump) throws IOException {
-    while (!stopRequested && !sender.isFrameTruncated()) {
+    while (!stopRequested && !sender.didSendTimeOutMidFrame()) {
       DumpEndDetector activeDump = dump;
       int ready =
           socket
@@ -215,7 +215,7 @@ public final class PoundConnection {
     }
 
     @Override
-    public boolean trySendMarker() throws IOException {
+    public boolean trySendEndOfDumpMarker() throws IOException {
       return sender.trySendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
     }
   }
@@ -329,7 +329,7 @@ public final class PoundConnection {
   }
 
   private CompletableFuture<Dump> sendDumpRequest(boolean checkEventDelivery) throws IOException {
-    long generation = frames.nextDumpSequenceNumber();
+    long generation = frames.beginDumpAndReturnSequenceNumber();
     FarmConfig runningConfig = farm.describing(peer).config();
     Optional<HttpSession> canary =
         checkEventDelivery && runningConfig != null
@@ -406,6 +406,6 @@ public final class PoundConnection {
    * such a write.
    */
   public int sendBytes() {
-    return Math.min(MAX_SEND, sender.atomicWriteBytes());
+    return Math.min(MAX_SEND, sender.maxAtomicWriteBytes());
   }
 }

@@ -31,8 +31,8 @@ final class PoundDeletionPolicy {
 
   /**
    * Handles Pound's deletion of a session. The caller must already have removed the session from
-   * the local copy of Pound's sessions ({@link Mirror}). Call {@link #discardIfServiceEmptied}
-   * after each batch of deletions.
+   * the local copy of Pound's sessions ({@link Mirror}). Call {@link
+   * #discardDeletionsIfServiceLostAllSessions} after each batch of deletions.
    *
    * @param lastReportedSession the session as Pound last reported it, or null if unknown
    * @return whether to replicate the deletion now
@@ -61,8 +61,8 @@ final class PoundDeletionPolicy {
     if (lastReportedSession == null) {
       return clock.wasSetForwardWithin(ttlMs);
     }
-    long idleMs = clock.clusterMillis() - lastReportedSession.lastAccessMs();
-    long stepMs = clock.forwardStepsWithinMs(ttlMs > 0 ? Math.min(ttlMs, idleMs) : idleMs);
+    long idleMs = clock.clusterTimeMillis() - lastReportedSession.lastAccessMs();
+    long stepMs = clock.sumRecentForwardStepsMs(ttlMs > 0 ? Math.min(ttlMs, idleMs) : idleMs);
     return stepMs > 0 && idleMs + stepMs + ROUNDING_MS >= ttlMs;
   }
 
@@ -71,9 +71,10 @@ final class PoundDeletionPolicy {
    * service's sessions. Such a mass deletion probably means that this balancer cannot reach the
    * backends, so the cluster keeps the sessions.
    */
-  void discardIfServiceEmptied(HttpKey key) {
+  void discardDeletionsIfServiceLostAllSessions(HttpKey key) {
     Mirror.ServiceId service = Mirror.ServiceId.of(key);
-    if (pendingDeletions.unsubmittedDeletionCount(service) > 0 && wasServiceEmptied(key, service)) {
+    if (pendingDeletions.unsubmittedDeletionCount(service) > 0
+        && hasServiceLostAllSessionsAtOnce(key, service)) {
       pendingDeletions.discardUnsubmittedDeletions(service);
     }
   }
@@ -87,7 +88,7 @@ final class PoundDeletionPolicy {
    *   <li>Every enabled backend of the service has lost a session.
    * </ul>
    */
-  private boolean wasServiceEmptied(HttpKey key, Mirror.ServiceId service) {
+  private boolean hasServiceLostAllSessionsAtOnce(HttpKey key, Mirror.ServiceId service) {
     if (link.mirror().size(service) > 0) {
       return false;
     }

@@ -38,7 +38,7 @@ final class PoundExpirySweep {
     this.farm = farm;
     this.mirror = mirror;
     this.config = config;
-    this.nowMs = config.clock().clusterMillis();
+    this.nowMs = config.clock().clusterTimeMillis();
   }
 
   /**

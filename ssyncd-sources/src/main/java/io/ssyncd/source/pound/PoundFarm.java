@@ -148,11 +148,11 @@ public final class PoundFarm {
   /**
    * Returns whether exactly one listener uses the given port.
    *
-   * @param portLabel the port, encoded as a listener's label (stable ID)
+   * @param portAsStableId the port, encoded as a listener's label (stable ID)
    */
-  boolean hasSingleListenerOn(long portLabel) {
+  boolean hasExactlyOneListenerOnPort(long portAsStableId) {
     return IntStream.range(0, config.listeners().size())
-            .filter(listener -> listenerStableId(listener) == portLabel)
+            .filter(listener -> listenerStableId(listener) == portAsStableId)
             .count()
         == 1;
   }
@@ -169,37 +169,38 @@ public final class PoundFarm {
    * Returns whether pound.cfg marks the service or backend as disabled. Always false for a
    * listener.
    */
-  boolean isDisabled(PoundState.ComponentPosition part) {
-    return part.backend() >= 0
+  boolean isDisabled(PoundState.ComponentPosition component) {
+    return component.backend() >= 0
         ? config
             .listeners()
-            .get(part.listener())
+            .get(component.listener())
             .services()
-            .get(part.service())
+            .get(component.service())
             .backends()
-            .get(part.backend())
+            .get(component.backend())
             .disabled()
-        : part.service() >= 0
+        : component.service() >= 0
             && names.stream()
                 .anyMatch(
                     each ->
-                        each.listener() == part.listener()
-                            && each.service() == part.service()
+                        each.listener() == component.listener()
+                            && each.service() == component.service()
                             && each.disabled());
   }
 
   /** Returns a human-readable name for a listener, service or backend. */
-  String displayName(PoundState.ComponentPosition part) {
-    String port = "port " + (listenerStableId(part.listener()) - HttpKey.FIRST_LABEL);
-    if (part.service() < 0) {
+  String displayName(PoundState.ComponentPosition component) {
+    String port = "port " + (listenerStableId(component.listener()) - HttpKey.FIRST_LABEL);
+    if (component.service() < 0) {
       return port;
     }
-    Service service = config.listeners().get(part.listener()).services().get(part.service());
-    String name = service.name().isEmpty() ? "service " + part.service() : service.name();
-    if (part.backend() < 0) {
+    Service service =
+        config.listeners().get(component.listener()).services().get(component.service());
+    String name = service.name().isEmpty() ? "service " + component.service() : service.name();
+    if (component.backend() < 0) {
       return port + " " + name;
     }
-    Backend backend = service.backends().get(part.backend());
+    Backend backend = service.backends().get(component.backend());
     return port + " " + name + " " + backend.address() + ":" + backend.port();
   }
 
@@ -215,7 +216,7 @@ public final class PoundFarm {
             reported.key().listener(), reported.key().service());
     // Pound reports an Emergency backend as backend 0 with a different address. Such sessions are
     // not replicated.
-    if (service == null || config.findPositionMismatch(reported).isPresent()) {
+    if (service == null || config.explainWhySessionDoesNotFitConfig(reported).isPresent()) {
       return Optional.empty();
     }
     return Optional.of(
@@ -288,7 +289,7 @@ public final class PoundFarm {
   public Place place(HttpSession session) {
     HttpKey key = session.key();
     if (!key.isLabelled()) {
-      Optional<Reason> reason = config.findPositionMismatch(session);
+      Optional<Reason> reason = config.explainWhySessionDoesNotFitConfig(session);
       return new Place(reason.isPresent() ? null : session, reason.orElse(null));
     }
     FarmLabels.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);

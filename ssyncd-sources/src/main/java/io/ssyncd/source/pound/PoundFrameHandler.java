@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Applies the frames received from Pound to ssyncd's in-memory copy of Pound's sessions ({@link
  * Mirror}), and notifies the {@link PoundLinkListener}. Only the socket reader thread may use this
- * class, except for the counters and {@link #nextDumpSequenceNumber}.
+ * class, except for the counters and {@link #beginDumpAndReturnSequenceNumber}.
  */
 final class PoundFrameHandler {
   private final Mirror mirror;
@@ -60,7 +60,7 @@ final class PoundFrameHandler {
    * Returns the sequence number for a dump that is about to be requested. Sessions that Pound
    * reports from now on are tagged with this number.
    */
-  long nextDumpSequenceNumber() {
+  long beginDumpAndReturnSequenceNumber() {
     readBack.onDumpRequested(System.nanoTime());
     return generation.incrementAndGet();
   }
@@ -124,7 +124,7 @@ final class PoundFrameHandler {
       HttpSession session, @Nullable DumpEndDetector activeDump, SessionReportOrigin origin) {
     if (CanarySession.isCanary(session.key())) {
       if (activeDump != null) {
-        activeDump.onCanary(session.key());
+        activeDump.onCanarySessionReported(session.key());
       }
       return;
     }

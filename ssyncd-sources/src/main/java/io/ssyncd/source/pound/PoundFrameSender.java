@@ -38,7 +38,7 @@ final class PoundFrameSender {
   }
 
   /** Returns the largest write that the kernel does not split. */
-  int atomicWriteBytes() {
+  int maxAtomicWriteBytes() {
     return atomicWriteBytes;
   }
 
@@ -65,7 +65,7 @@ final class PoundFrameSender {
    * Returns whether a send timed out in the middle of a frame. Nothing more may be sent, because
    * Pound would read it as the rest of that frame.
    */
-  boolean isFrameTruncated() {
+  boolean didSendTimeOutMidFrame() {
     return frameTruncated;
   }
 

@@ -16,7 +16,7 @@ sealed interface PoundKeyScheme {
   /**
    * Returns the replicated key for a key from Pound, or empty if the farm has no matching service.
    */
-  Optional<HttpKey> toReplicatedKey(HttpKey positions);
+  Optional<HttpKey> toReplicatedKey(HttpKey localPoundKey);
 
   /**
    * Returns the replicated form of a session from Pound, or empty if the farm has no matching
@@ -28,7 +28,7 @@ sealed interface PoundKeyScheme {
    * Returns the replicated session for a key from Pound, converted to pound.cfg positions, or null
    * if there is none.
    */
-  @Nullable HttpSession findReplicated(TableView table, HttpKey positions);
+  @Nullable HttpSession findReplicatedSession(TableView table, HttpKey localPoundKey);
 
   /**
    * Replicates sessions as Pound reports them, with the listener, service and backend identified by
@@ -46,7 +46,7 @@ sealed interface PoundKeyScheme {
     }
 
     @Override
-    public @Nullable HttpSession findReplicated(TableView table, HttpKey positions) {
+    public @Nullable HttpSession findReplicatedSession(TableView table, HttpKey positions) {
       return (HttpSession) table.get(positions);
     }
   }
@@ -64,7 +64,7 @@ sealed interface PoundKeyScheme {
     }
 
     @Override
-    public @Nullable HttpSession findReplicated(TableView table, HttpKey positions) {
+    public @Nullable HttpSession findReplicatedSession(TableView table, HttpKey positions) {
       HttpSession replicated = (HttpSession) farm.labelled(positions).map(table::get).orElse(null);
       if (replicated == null) {
         // Fall back to a session that was stored by its pound.cfg position before the cluster

@@ -120,7 +120,7 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Returns whether the given connection is still this link's active connection to Pound. */
-  public boolean isCurrent(PoundConnection other) {
+  public boolean isCurrentConnection(PoundConnection other) {
     return other.equals(connection);
   }
 
@@ -169,7 +169,7 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Returns the most recently connected Pound process, or null if there was none. */
-  @Nullable PeerProcess lastProcess() {
+  @Nullable PeerProcess lastConnectedPoundProcess() {
     return lastProcess;
   }
 
@@ -232,7 +232,7 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Returns whether a standby should now request a session dump to verify its writes to Pound. */
-  public boolean isReadBackDue() {
+  public boolean isDumpDueToVerifyWrites() {
     return isUnwritten() || sent.isFull() || frames.isVerificationDumpDue();
   }
 
@@ -322,7 +322,7 @@ public final class PoundLink implements AutoCloseable {
       }
       now.onReaderExit(end.text());
       new PoundGracefulClose(path, now.peer(), config, buffer)
-          .close(socket, now.isFrameTruncated());
+          .close(socket, now.didSendTimeOutMidFrame());
     }
     return frames && now.lastDump() != null;
   }
@@ -358,7 +358,8 @@ public final class PoundLink implements AutoCloseable {
   private boolean onDumpComplete(PoundConnection dumpedConnection, Dump dump) {
     PeerProcess process = dumpedConnection.peer().process();
     if (dump.liveness() == Dump.Liveness.DEAF) {
-      int consecutiveFailures = eventStreamCheck.recordFailure(process, System.nanoTime());
+      int consecutiveFailures =
+          eventStreamCheck.recordFailureAndReturnConsecutiveCount(process, System.nanoTime());
       if (consecutiveFailures
           // Log the warning only for the first two failed checks of Pound's session events. The
           // check repeats indefinitely, so further warnings would flood the log.

@@ -123,7 +123,7 @@ final class PoundLinkHealth {
    */
   static Warning noEventsWarning(Path socket, PeerProcess worker) {
     String event = socket + ": Pound sends no session events, so its sessions are not replicated.";
-    PeerProcess monitor = worker.findMonitor().orElse(null);
+    PeerProcess monitor = worker.findPoundParentProcess().orElse(null);
     if (monitor == null) {
       return WarningCatalogue.POUND_DEAF.createWarning(event + " Restart this Pound.");
     }

@@ -39,7 +39,7 @@ final class PoundOverrides {
     this.complete = complete;
   }
 
-  private static PoundOverrides createUntruncated(Map<StableComponentId, Boolean> changes) {
+  private static PoundOverrides fromCompleteSetOfChanges(Map<StableComponentId, Boolean> changes) {
     return new PoundOverrides(changes, /* complete= */ true);
   }
 
@@ -47,7 +47,7 @@ final class PoundOverrides {
    * Returns whether this object holds all manual poundctl changes. Returns false if the list was
    * truncated to {@link #MAX_CHANGES} entries.
    */
-  boolean containsAllOverrides() {
+  boolean isComplete() {
     return complete;
   }
 
@@ -82,7 +82,7 @@ final class PoundOverrides {
     }
     long port = farm.listenerStableId(component.listener());
     if (component.service() < 0) {
-      return farm.hasSingleListenerOn(port) ? new StableComponentId(port, 0, 0) : null;
+      return farm.hasExactlyOneListenerOnPort(port) ? new StableComponentId(port, 0, 0) : null;
     }
     FarmLabels.ServiceWithStableIds service =
         farm.serviceAt(component.listener(), component.service());
@@ -156,7 +156,7 @@ final class PoundOverrides {
               from.getInt() & HttpKey.MAX_ID);
       changes.put(label, from.get() != 0);
     }
-    return createUntruncated(changes);
+    return fromCompleteSetOfChanges(changes);
   }
 
   /**

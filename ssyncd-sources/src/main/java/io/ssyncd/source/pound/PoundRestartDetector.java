@@ -19,7 +19,7 @@ final class PoundRestartDetector {
    * @param lastWrittenProcess the Pound process to which ssyncd last wrote the replicated sessions,
    *     or null
    */
-  void selectProcessToReplicate(
+  void rememberExpectedPoundProcess(
       @Nullable PeerProcess connectedProcess, @Nullable PeerProcess lastWrittenProcess) {
     // Normally, expect the Pound process to which ssyncd wrote the replicated sessions. If the
     // connected process was already detected as a restarted Pound, expect that process instead.
@@ -31,11 +31,11 @@ final class PoundRestartDetector {
 
   /**
    * Returns whether the given Pound process is the one whose sessions are being replicated, as
-   * chosen by {@link #selectProcessToReplicate}. Any other process means that Pound was restarted.
-   * In that case, this method remembers the new process and returns false, and the caller must
-   * report the restart.
+   * chosen by {@link #rememberExpectedPoundProcess}. Any other process means that Pound was
+   * restarted. In that case, this method remembers the new process and returns false, and the
+   * caller must report the restart.
    */
-  boolean isSameProcessElseRecordRestart(PeerProcess process) {
+  boolean checkSameProcessOrRecordRestart(PeerProcess process) {
     if (process.equals(bound)) {
       return true;
     }

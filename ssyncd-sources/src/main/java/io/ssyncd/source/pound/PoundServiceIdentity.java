@@ -50,7 +50,7 @@ record PoundServiceIdentity(
    * Returns the address, name and request rules combined. Only indistinguishable services have the
    * same value.
    */
-  String combinedIdentity() {
+  String joinAddressNameAndRequestRules() {
     return address + "|" + name + "|" + requests;
   }
 
@@ -60,7 +60,8 @@ record PoundServiceIdentity(
    * because replicated records contain their hashes.
    *
    * @param ordinalAmongIdenticalServices distinguishes services on one port that have the same
-   *     {@link #combinedIdentity}: 1 for the first such service, 2 for the second, and so on
+   *     {@link #joinAddressNameAndRequestRules}: 1 for the first such service, 2 for the second,
+   *     and so on
    */
   List<StableIdCandidate> stableIdCandidates(int ordinalAmongIdenticalServices) {
     List<StableIdCandidate> texts = new ArrayList<>();
@@ -68,10 +69,10 @@ record PoundServiceIdentity(
       texts.add(StableIdCandidate.ofNormalPrecedence("name " + name));
     }
     texts.add(new StableIdCandidate("requests " + requests, !name.isEmpty()));
-    texts.add(StableIdCandidate.ofNormalPrecedence("all " + combinedIdentity()));
+    texts.add(StableIdCandidate.ofNormalPrecedence("all " + joinAddressNameAndRequestRules()));
     texts.add(
         StableIdCandidate.ofNormalPrecedence(
-            ordinalAmongIdenticalServices + " " + combinedIdentity()));
+            ordinalAmongIdenticalServices + " " + joinAddressNameAndRequestRules()));
     return texts;
   }
 

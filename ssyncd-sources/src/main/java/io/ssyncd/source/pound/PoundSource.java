@@ -77,8 +77,9 @@ public final class PoundSource implements SessionSource {
   public void start(Intake to) {
     PoundConnection now = link.currentConnection();
     synchronized (lock) {
-      publisher.reset(to);
-      binding.selectProcessToReplicate(now == null ? null : now.peer().process(), link.written());
+      publisher.restartOrStopPublishing(to);
+      binding.rememberExpectedPoundProcess(
+          now == null ? null : now.peer().process(), link.written());
     }
     runOnWorker(this::resyncToClusterIfDumpIsAvailable);
   }
@@ -86,7 +87,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public void stop() {
     synchronized (lock) {
-      publisher.reset(null);
+      publisher.restartOrStopPublishing(null);
       standby = null;
     }
   }
@@ -97,22 +98,23 @@ public final class PoundSource implements SessionSource {
    * activity on the leader.
    */
   @Override
-  public boolean supportsStandby() {
+  public boolean canReportChangesOnFollower() {
     return config.adopt() != Adopt.NEVER;
   }
 
   @Override
-  public void startStandby(StandbyIntake to, long sinceMs) {
+  public void startReportingChangesOnFollower(StandbyIntake to, long sinceMs) {
     StandbySessionPublisher next =
-        new StandbySessionPublisher(link, to, sinceMs, selectKeyScheme(to.readsLabels()), created);
+        new StandbySessionPublisher(
+            link, to, sinceMs, selectKeyScheme(to.allMembersSupportServiceLabels()), created);
     synchronized (lock) {
-      publisher.reset(null);
+      publisher.restartOrStopPublishing(null);
       standby = next;
     }
   }
 
   @Override
-  public SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {
+  public SessionRecord resolveBackendConflict(SessionRecord local, SessionRecord replicated) {
     PoundFarm farm = link.farm().running();
     if (farm != null
         && replicated instanceof HttpSession replicatedSession
@@ -138,7 +140,7 @@ public final class PoundSource implements SessionSource {
       current = standby;
     }
     if (current != null) {
-      PoundKeyScheme now = selectKeyScheme(current.intake().readsLabels());
+      PoundKeyScheme now = selectKeyScheme(current.intake().allMembersSupportServiceLabels());
       synchronized (lock) {
         current.setKeyScheme(now);
       }
@@ -176,7 +178,7 @@ public final class PoundSource implements SessionSource {
       if (to == null || publisher.state() == SessionChangePublisher.State.REPLACED) {
         return false;
       }
-      if (binding.isSameProcessElseRecordRestart(process)) {
+      if (binding.checkSameProcessOrRecordRestart(process)) {
         return true;
       }
       publisher.onPoundRestarted();
@@ -273,7 +275,7 @@ public final class PoundSource implements SessionSource {
     synchronized (lock) {
       // Enable the publishing of live session events before comparing Pound's sessions with the
       // replicated state, so that no change during the comparison is missed.
-      run = publisher.startPublishing(keyScheme);
+      run = publisher.startPublishingAndReturnRunId(keyScheme);
       to = publisher.intake();
     }
     if (run == null || to == null) {
@@ -285,13 +287,16 @@ public final class PoundSource implements SessionSource {
     migrateSessionKeys();
     TableView table = to.table();
     for (HttpKey key : link.mirror().keys()) {
-      HttpSession known = keyScheme.findReplicated(table, key);
+      HttpSession known = keyScheme.findReplicatedSession(table, key);
       HttpSession found = known == null ? link.mirror().get(key) : null;
       boolean leftover =
           found != null
-              && keyScheme.toReplicatedSession(found).filter(table::isLeftover).isPresent();
+              && keyScheme
+                  .toReplicatedSession(found)
+                  .filter(table::wasLastUsedBeforeClearOrPurge)
+                  .isPresent();
       synchronized (lock) {
-        if (!publisher.isPublishingRunActive(run)) {
+        if (!publisher.isStillPublishingWithRunId(run)) {
           return;
         }
         Mirrored session = link.mirror().find(key);
@@ -301,14 +306,14 @@ public final class PoundSource implements SessionSource {
         if (session.dumpSequenceNumber() < minDumpSequenceNumber) {
           // Pound's latest dump lacked this session, so do not publish it now. Forget which version
           // was last replicated, so that Pound's next event for the session is always published.
-          session.setLastReplicated(null);
+          session.setLastVersionSubmittedToCluster(null);
         } else {
           publisher.publishIfNewer(session, known, leftover && session.session().equals(found));
         }
       }
     }
     synchronized (lock) {
-      if (publisher.isPublishingRunActive(run)) {
+      if (publisher.isStillPublishingWithRunId(run)) {
         publisher.onComparisonWithReplicatedStateComplete();
       }
     }
@@ -319,7 +324,7 @@ public final class PoundSource implements SessionSource {
    * that have been committed. The worker thread must call this method a few times per second.
    */
   public void tick() {
-    requestRewriteAfterClockStep();
+    requestSessionRewriteIfClockStepped();
     refreshStandbyKeyScheme();
     resyncIfKeySchemeChanged();
     Intake to = ingestQueueIfPublishing();
@@ -348,7 +353,7 @@ public final class PoundSource implements SessionSource {
    * clock, because Pound would otherwise expire them early. The request is handled like a restart
    * of Pound, and is made only once per clock step.
    */
-  private void requestRewriteAfterClockStep() {
+  private void requestSessionRewriteIfClockStepped() {
     if (!link.timestampConverter().needsSessionRewriteAfterClockStep()) {
       rewriteRequestedAtError = OptionalLong.empty();
       return;
@@ -458,7 +463,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public long notAdopted() {
     synchronized (lock) {
-      return publisher.preexistingSessionsNotPublishedCount();
+      return publisher.sessionsSkippedOnBecomingLeaderCount();
     }
   }
 

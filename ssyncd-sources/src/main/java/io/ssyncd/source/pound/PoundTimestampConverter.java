@@ -7,8 +7,8 @@ import java.util.TreeSet;
 
 /**
  * Converts between Pound's timestamps, which follow this host's wall clock, and {@linkplain
- * HostClock#clusterMillis cluster time}. Sessions are converted when they are read from or written
- * to Pound's socket, so all other code sees only cluster time. Thread-safe.
+ * HostClock#clusterTimeMillis cluster time}. Sessions are converted when they are read from or
+ * written to Pound's socket, so all other code sees only cluster time. Thread-safe.
  */
 public final class PoundTimestampConverter {
   /**
@@ -42,16 +42,16 @@ public final class PoundTimestampConverter {
   PoundTimestampConverter(HostClock clock, FarmFile farm) {
     this.clock = clock;
     this.farm = farm;
-    this.lowestOffsetMs = clock.errorMillis();
+    this.lowestOffsetMs = clock.aheadOfClusterTimeMillis();
     pastOffsetsMs.add(lowestOffsetMs);
   }
 
   /**
    * Returns the wall clock's current offset from the cluster's time ({@link
-   * HostClock#errorMillis}), and remembers the offset for later conversions.
+   * HostClock#aheadOfClusterTimeMillis}), and remembers the offset for later conversions.
    */
   public synchronized long clockOffsetMs() {
-    long error = clock.errorMillis();
+    long error = clock.aheadOfClusterTimeMillis();
     lowestOffsetMs = Math.min(lowestOffsetMs, error);
     if (pastOffsetsMs.add(error) && pastOffsetsMs.size() > MAX_PAST_OFFSETS) {
       pastOffsetsMs.pollFirst();
@@ -67,7 +67,7 @@ public final class PoundTimestampConverter {
    */
   synchronized HttpSession toClusterTime(HttpSession session) {
     long error = clockOffsetMs();
-    long leastPossibleError = session.lastAccessMs() - clock.clusterMillis() - TOLERANCE_MS;
+    long leastPossibleError = session.lastAccessMs() - clock.clusterTimeMillis() - TOLERANCE_MS;
     Long earlier = error < leastPossibleError ? pastOffsetsMs.ceiling(leastPossibleError) : null;
     return shiftLastAccess(session, -(earlier == null ? error : earlier));
   }
@@ -77,7 +77,7 @@ public final class PoundTimestampConverter {
    * timestamps from before this daemon started, and those would win every comparison.
    */
   HttpSession capLastAccessAtCurrentTime(HttpSession session) {
-    long aheadMs = session.lastAccessMs() - clock.clusterMillis() / 1000 * 1000;
+    long aheadMs = session.lastAccessMs() - clock.clusterTimeMillis() / 1000 * 1000;
     return aheadMs > TOLERANCE_MS ? shiftLastAccess(session, -aheadMs) : session;
   }
 
@@ -124,7 +124,7 @@ public final class PoundTimestampConverter {
    *     Using the value from the start ensures that a clock step during the rewrite is still
    *     detected.
    */
-  public synchronized void markSessionsRewritten(long clockOffsetBeforeWriteMs) {
+  public synchronized void resetClockStepBaseline(long clockOffsetBeforeWriteMs) {
     lowestOffsetMs = clockOffsetBeforeWriteMs;
   }
 

@@ -123,7 +123,7 @@ public final class Poundctl {
     try (ChildProcess child =
         new ProcessLauncher(line).readInputFromDevNull().trackDescendants().start()) {
       T result = parseOutputWithTimeout(child.process(), output);
-      child.leaveRunning();
+      child.disableAutomaticKill();
       return result;
     }
   }

@@ -64,7 +64,7 @@ final class SessionChangePublisher {
    *
    * @param ingestQueue the ingest queue to publish to, or null to stop
    */
-  void reset(@Nullable Intake ingestQueue) {
+  void restartOrStopPublishing(@Nullable Intake ingestQueue) {
     runId++;
     if (ingestQueue != null && ingestQueue != lastIntake) {
       skippingExistingSessions = config.adopt() == Adopt.NEVER;
@@ -99,10 +99,11 @@ final class SessionChangePublisher {
    * all of Pound's sessions with the replicated state.
    *
    * @param newKeyScheme converts Pound's session keys to the keys of replicated sessions
-   * @return a token with which the caller can later check that {@link #reset} has not been called;
-   *     null if replication is stopped, the ingest queue is full or Pound was restarted
+   * @return a token with which the caller can later check that {@link #restartOrStopPublishing} has
+   *     not been called; null if replication is stopped, the ingest queue is full or Pound was
+   *     restarted
    */
-  @Nullable Long startPublishing(PoundKeyScheme newKeyScheme) {
+  @Nullable Long startPublishingAndReturnRunId(PoundKeyScheme newKeyScheme) {
     if (state != State.WAITING && state != State.REPORTING) {
       return null;
     }
@@ -122,10 +123,10 @@ final class SessionChangePublisher {
   /**
    * Returns whether publishing is active and has not been restarted since the given run began.
    *
-   * @param expectedRunId the run ID that {@link #startPublishing} returned; each {@link #reset}
-   *     invalidates earlier IDs
+   * @param expectedRunId the run ID that {@link #startPublishingAndReturnRunId} returned; each
+   *     {@link #restartOrStopPublishing} invalidates earlier IDs
    */
-  boolean isPublishingRunActive(long expectedRunId) {
+  boolean isStillPublishingWithRunId(long expectedRunId) {
     return runId == expectedRunId && state == State.REPORTING;
   }
 
@@ -149,7 +150,7 @@ final class SessionChangePublisher {
    *
    * @param replicatedVersion the replicated version, or null if there is none
    * @param deletedByCluster whether the cluster has deleted the session although Pound still holds
-   *     it; see {@link io.ssyncd.table.TableView#isLeftover}
+   *     it; see {@link io.ssyncd.table.TableView#wasLastUsedBeforeClearOrPurge}
    */
   void publishIfNewer(
       Mirrored session, @Nullable HttpSession replicatedVersion, boolean deletedByCluster) {
@@ -160,7 +161,7 @@ final class SessionChangePublisher {
     boolean newer =
         replicatedVersion == null || now.lastAccessMs() > replicatedVersion.lastAccessMs();
     if (!newer) {
-      session.setLastReplicated(replicatedVersion);
+      session.setLastVersionSubmittedToCluster(replicatedVersion);
     } else if (!link.farm().isExpired(now, config.clock())) {
       publishExistingSessionUnlessSkipped(session, replicatedVersion);
     }
@@ -173,7 +174,7 @@ final class SessionChangePublisher {
       notAdopted++;
     }
     if (session.session().equals(session.versionSkippedByLeader())) {
-      session.setLastReplicated(replicatedVersion);
+      session.setLastVersionSubmittedToCluster(replicatedVersion);
     } else {
       publishSession(session);
     }
@@ -196,7 +197,7 @@ final class SessionChangePublisher {
    * Returns how many existing sessions were skipped because of {@code http.adopt = never} when this
    * member became leader.
    */
-  long preexistingSessionsNotPublishedCount() {
+  long sessionsSkippedOnBecomingLeaderCount() {
     return intake == null ? 0 : notAdopted;
   }
 
@@ -225,7 +226,7 @@ final class SessionChangePublisher {
     // Defer a session that arrives during a dump and has no known replicated version, because the
     // cluster may hold a newer one. All of Pound's sessions are compared with the replicated state
     // after the dump.
-    if (duringSessionDump && session.lastReplicated() == null) {
+    if (duringSessionDump && session.lastVersionSubmittedToCluster() == null) {
       return false;
     }
     if (shouldPublish(session, duringSessionDump)) {
@@ -237,7 +238,7 @@ final class SessionChangePublisher {
   }
 
   private boolean shouldPublish(Mirrored session, boolean duringSessionDump) {
-    HttpSession before = session.lastReplicated();
+    HttpSession before = session.lastVersionSubmittedToCluster();
     HttpSession now = session.session();
     if (before == null) {
       return true;
@@ -261,7 +262,7 @@ final class SessionChangePublisher {
   /** Handles Pound's report that it deleted a session. */
   void onSessionDeleted(HttpKey key, @Nullable Mirrored lastKnownSession) {
     if (publishOrDelayDeletion(key, lastKnownSession)) {
-      deletes.discardIfServiceEmptied(key);
+      deletes.discardDeletionsIfServiceLostAllSessions(key);
     }
   }
 
@@ -271,7 +272,8 @@ final class SessionChangePublisher {
         sessions.stream()
             .filter(session -> publishOrDelayDeletion(session.session().key(), session))
             .toList();
-    early.forEach(session -> deletes.discardIfServiceEmptied(session.session().key()));
+    early.forEach(
+        session -> deletes.discardDeletionsIfServiceLostAllSessions(session.session().key()));
   }
 
   /**
@@ -333,7 +335,7 @@ final class SessionChangePublisher {
       HttpSession sessionWithNewKey,
       boolean alreadyReplicated) {
     Mirrored mirrored = link.mirror().find(sessionInLocalPound.key());
-    HttpSession lastReplicated = mirrored == null ? null : mirrored.lastReplicated();
+    HttpSession lastReplicated = mirrored == null ? null : mirrored.lastVersionSubmittedToCluster();
     HttpSession newest =
         lastReplicated != null && isMoreRecentThanLocalVersion(lastReplicated, sessionInLocalPound)
             ? keyScheme.toReplicatedSession(lastReplicated).orElse(sessionWithNewKey)
@@ -360,7 +362,7 @@ final class SessionChangePublisher {
       // Skip and count the session, because its service or backend is not in pound.cfg.
       unknownServiceCount++;
     } else if (offerToIngestQueue(new Mutation.Put(replicatedForm))) {
-      session.setLastReplicated(now);
+      session.setLastVersionSubmittedToCluster(now);
     }
   }
 

@@ -70,7 +70,7 @@ final class StandbySessionPublisher {
     if (created.wasCreatedRecently(replicatedForm.key(), session.lastAccessMs())
         || shouldPublish(mirrored)) {
       intake.offer(replicatedForm);
-      mirrored.setLastReplicated(session);
+      mirrored.setLastVersionSubmittedToCluster(session);
     }
   }
 
@@ -80,7 +80,7 @@ final class StandbySessionPublisher {
    */
   void onSessionDeleted(HttpSession lastKnownSession) {
     if (!link.farm().isExpired(lastKnownSession, link.config().clock())) {
-      long nowMs = link.config().clock().clusterMillis();
+      long nowMs = link.config().clock().clusterTimeMillis();
       keyScheme
           .toReplicatedKey(lastKnownSession.key())
           .ifPresent(key -> created.onDeleted(key, nowMs));
@@ -101,7 +101,7 @@ final class StandbySessionPublisher {
 
   private boolean shouldPublish(Mirrored mirrored) {
     HttpSession now = mirrored.session();
-    HttpSession before = mirrored.lastReplicated();
+    HttpSession before = mirrored.lastVersionSubmittedToCluster();
     long interval = link.config().thinning().intervalMs(link.farm().ttlMs(now.key()));
     return before == null
         || before.backend() != now.backend()

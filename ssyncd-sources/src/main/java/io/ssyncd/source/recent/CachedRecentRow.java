@@ -52,7 +52,7 @@ final class CachedRecentRow {
    * Records that this row is the kernel's copy of the replicated {@code entry}. The row's timestamp
    * is the time at which the row was written, not the time of the client's last packet.
    */
-  void markAsRestoredWithWriteTimestamp(RecentEntry entry) {
+  void markRestoredAndTimestampedAtRestore(RecentEntry entry) {
     written = entry;
     writtenUntil = row.lastSeen();
     hasWriteTimestamp = true;
@@ -62,7 +62,7 @@ final class CachedRecentRow {
    * Remembers a newer version of the replicated entry from which ssyncd wrote this row. Only the
    * cache changes; nothing is written to the kernel.
    */
-  void updateWrittenEntry(RecentEntry entry) {
+  void updateCachedReplicatedEntry(RecentEntry entry) {
     written = entry;
   }
 
@@ -79,7 +79,7 @@ final class CachedRecentRow {
    * the row with the time of that write. Returns null if the row has the entry's original
    * timestamp, or if a client packet has since refreshed the row.
    */
-  @Nullable RecentEntry restoredEntryIfRowHasWriteTimestamp(JiffiesWidth width) {
+  @Nullable RecentEntry replicatedEntryIfTimestampIsRestoreTime(JiffiesWidth width) {
     return hasWriteTimestamp && hasNoPacketsSinceRestore(width) ? written : null;
   }
 

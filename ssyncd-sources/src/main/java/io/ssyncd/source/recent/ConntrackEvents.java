@@ -122,7 +122,7 @@ final class ConntrackEvents {
   }
 
   /** Returns the number of reads that yielded conntrack output since the daemon started. */
-  long outputReadCount() {
+  long nonEmptyOutputReadCount() {
     return hints.get();
   }
 
@@ -164,7 +164,7 @@ final class ConntrackEvents {
       }
     }
 
-    private synchronized boolean registerProcessAndReturnShouldRun(ConntrackProcess started) {
+    private synchronized boolean setCurrentProcessAndCheckNotStopping(ConntrackProcess started) {
       current = started;
       return !stopRequested;
     }
@@ -217,7 +217,7 @@ final class ConntrackEvents {
       }
       try {
         String errorText =
-            registerProcessAndReturnShouldRun(started)
+            setCurrentProcessAndCheckNotStopping(started)
                 ? readEvents(started.process(), startNanos)
                 : "";
         return errorText.isEmpty() ? describeExitWithoutOutput(started.process()) : errorText;
@@ -311,11 +311,11 @@ final class ConntrackEvents {
      * still be unread.
      */
     void killOrphans() {
-      warnIfChildProcessesSurvived(child.killOrphans());
+      warnIfChildProcessesSurvived(child.killRemainingDescendants());
     }
 
-    private static void warnIfChildProcessesSurvived(boolean allGone) {
-      if (!allGone) {
+    private static void warnIfChildProcessesSurvived(boolean allChildrenExited) {
+      if (!allChildrenExited) {
         log.warn(
             "The conntrack program was killed, but one of its child processes is still running.");
       }

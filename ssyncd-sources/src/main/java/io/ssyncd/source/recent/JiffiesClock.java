@@ -128,7 +128,7 @@ public final class JiffiesClock {
       current = calibrate();
       calibration = current;
     }
-    return current.captureCurrentMoment();
+    return current.captureCurrentJiffiesAndWallTime();
   }
 
   /** Returns the number of calibrations. More than one indicates a clock jump. */
@@ -210,7 +210,7 @@ public final class JiffiesClock {
     // counter is incremented. Those readings give the most precise calibration.
     long pause = Math.max(0, 2 * tick / READINGS - 200_000);
     JiffiesReader.Reading last = first;
-    long lastReadStartNanos = first.nanos();
+    long lastReadStartNanos = first.sampledAtNanos();
     long beginOfFirstHalf = result.baseNanos;
     long beginOfSecondHalf = Long.MAX_VALUE;
     for (int i = 0; i < READINGS; i++) {
@@ -230,7 +230,7 @@ public final class JiffiesClock {
         // A new tick started between the previous reading of the jiffies counter and this one. The
         // tick's start time is therefore known to within the time between the two readings, which
         // limits the calibration error.
-        result.errorNanos = Math.min(result.errorNanos, next.nanos() - lastReadStartNanos);
+        result.errorNanos = Math.min(result.errorNanos, next.sampledAtNanos() - lastReadStartNanos);
       }
       last = next;
       lastReadStartNanos = readStartNanos;
@@ -246,7 +246,7 @@ public final class JiffiesClock {
   private static void awaitTick(JiffiesReader reader, JiffiesReader.Reading first)
       throws IOException, InterruptedException {
     while (reader.read().jiffies() == first.jiffies()) {
-      if (System.nanoTime() - first.nanos() > STALL_TIMEOUT_NANOS) {
+      if (System.nanoTime() - first.sampledAtNanos() > STALL_TIMEOUT_NANOS) {
         throw new IOException("the jiffies counter does not advance from " + first.jiffies());
       }
       Thread.sleep(1);
@@ -256,7 +256,7 @@ public final class JiffiesClock {
   private long measureTickNanos(JiffiesReader reader, JiffiesReader.Reading first)
       throws IOException, InterruptedException {
     Thread.sleep(TickLength.MIN_SAMPLE_GAP_NANOS / 1_000_000 + 10);
-    return TickLength.measureBetween(first, reader.read(), width);
+    return TickLength.measureTickNanosBetween(first, reader.read(), width);
   }
 
   /** The measured offset between the jiffies counter and {@link System#nanoTime()}. */
@@ -274,7 +274,7 @@ public final class JiffiesClock {
       this.reader = reader;
       this.tick = tick;
       this.baseJiffies = first.jiffies();
-      this.baseNanos = first.nanos();
+      this.baseNanos = first.sampledAtNanos();
       this.errorNanos = tick;
       this.observed = first.jiffies();
       this.observedNanos = System.nanoTime();
@@ -296,7 +296,7 @@ public final class JiffiesClock {
      * never too early.
      */
     private long estimateNanoTimeAtBaseJiffies(JiffiesReader.Reading reading) {
-      return reading.nanos() - width.since(reading.jiffies(), baseJiffies) * tick;
+      return reading.sampledAtNanos() - width.since(reading.jiffies(), baseJiffies) * tick;
     }
 
     boolean isStillValid() throws InterruptedException {
@@ -330,7 +330,7 @@ public final class JiffiesClock {
       }
     }
 
-    JiffiesMoment captureCurrentMoment() {
+    JiffiesMoment captureCurrentJiffiesAndWallTime() {
       long nanos = 0;
       Instant wall = Instant.EPOCH;
       long narrowest = Long.MAX_VALUE;

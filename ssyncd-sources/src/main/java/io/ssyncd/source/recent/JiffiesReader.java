@@ -17,8 +17,8 @@ interface JiffiesReader {
   /**
    * One sample of the jiffies counter.
    *
-   * @param nanos the {@link System#nanoTime()} just after the counter was read
+   * @param sampledAtNanos the {@link System#nanoTime()} just after the counter was read
    * @param jiffies the unsigned counter value
    */
-  record Reading(long nanos, long jiffies) {}
+  record Reading(long sampledAtNanos, long jiffies) {}
 }

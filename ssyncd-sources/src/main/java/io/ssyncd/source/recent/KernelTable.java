@@ -166,7 +166,7 @@ public final class KernelTable {
    */
   public void stamped(RecentRow row, RecentEntry entry) {
     CachedRecentRow known = new CachedRecentRow(row, null, 0);
-    known.markAsRestoredWithWriteTimestamp(entry);
+    known.markRestoredAndTimestampedAtRestore(entry);
     rows.put(row.address(), known);
   }
 
@@ -181,7 +181,7 @@ public final class KernelTable {
   public List<RecentEntry> stampedUntil(long untilMs, JiffiesWidth width) {
     List<RecentEntry> entries = new ArrayList<>();
     for (CachedRecentRow known : rows.values()) {
-      RecentEntry entry = known.restoredEntryIfRowHasWriteTimestamp(width);
+      RecentEntry entry = known.replicatedEntryIfTimestampIsRestoreTime(width);
       if (entry != null && entry.lastSeenMs() <= untilMs) {
         entries.add(entry);
       }
@@ -198,7 +198,7 @@ public final class KernelTable {
   public void standsFor(RecentEntry entry) {
     CachedRecentRow known = rows.get(RecentAddress.of(entry.key().address()));
     if (known != null) {
-      known.updateWrittenEntry(entry);
+      known.updateCachedReplicatedEntry(entry);
     }
   }
 

@@ -235,7 +235,7 @@ public final class KernelTables {
    * Allows one log message per minute, because a malformed row stays in its table and is read many
    * times per second.
    */
-  boolean tryAcquireMalformedRowLogPermit(long now) {
+  boolean tryAcquirePermitToLogMalformedRow(long now) {
     long last = lastLoggedNanos.get();
     return now - last >= LOG_INTERVAL_NANOS && lastLoggedNanos.compareAndSet(last, now);
   }
@@ -255,7 +255,7 @@ public final class KernelTables {
 
     @Override
     public void malformed(MalformedRow row) {
-      if (malformed++ == 0 && tryAcquireMalformedRowLogPermit(System.nanoTime())) {
+      if (malformed++ == 0 && tryAcquirePermitToLogMalformedRow(System.nanoTime())) {
         log.warn("Skipping an xt_recent entry that cannot be parsed: {}", row);
       }
       handler.malformed(row);

@@ -85,7 +85,7 @@ final class RecentChangeDetector {
       if (row.ttl() == 0 && replicatedRecord instanceof RecentEntry entry && !same) {
         // The row's IP TTL is 0, so the row was not created by a packet. An operator, or this
         // daemon before a restart, wrote it through /proc.
-        cacheRow(row).markAsRestoredWithWriteTimestamp(entry);
+        cacheRow(row).markRestoredAndTimestampedAtRestore(entry);
         continue;
       }
       RecentEntry entry = toEntry(known, row);
@@ -123,15 +123,15 @@ final class RecentChangeDetector {
         && entry.lastSeenMs() + readJiffiesClockOnce().tickMs() + 1 < droppedMs;
   }
 
-  private boolean reconcileMissingRowsAtFirstScan(List<CachedRecentRow> absent) {
+  private boolean reconcileMissingRowsAtFirstScan(List<CachedRecentRow> missingRows) {
     if (table.isTruth()) {
       // Restart each missing row's count of consecutive scans without it, so that its deletion is
       // published again when the count reaches the threshold. A deletion that was published before
       // polling restarted may never have been committed.
-      absent.forEach(gone -> gone.missedScans = 0);
-      return publishMissingRowDeletions(absent);
+      missingRows.forEach(gone -> gone.missedScans = 0);
+      return publishDeletionsOfRowsMissingFromKernel(missingRows);
     }
-    absent.forEach(gone -> table.rows.remove(gone.row.address()));
+    missingRows.forEach(gone -> table.rows.remove(gone.row.address()));
     return false;
   }
 
@@ -143,7 +143,7 @@ final class RecentChangeDetector {
    */
   boolean publishChangesSinceLastScan() throws IOException, InterruptedException {
     List<CachedRecentRow> absent = scan.isComplete() ? scan.missingRows() : List.of();
-    boolean changed = publishMissingRowDeletions(absent);
+    boolean changed = publishDeletionsOfRowsMissingFromKernel(absent);
     for (RecentRow row : scan.changedRows()) {
       CachedRecentRow known = table.rows.get(row.address());
       if (known != null && known.row.equals(row)) {
@@ -195,9 +195,9 @@ final class RecentChangeDetector {
    * or an iptables rule removed them or the full table evicted them. The rows stay cached until the
    * deletion is committed, so that ssyncd does not write them back to the kernel in the meantime.
    */
-  private boolean publishMissingRowDeletions(List<CachedRecentRow> absent) {
+  private boolean publishDeletionsOfRowsMissingFromKernel(List<CachedRecentRow> missingRows) {
     boolean changed = false;
-    for (CachedRecentRow gone : absent) {
+    for (CachedRecentRow gone : missingRows) {
       RecentKey key = new RecentKey(table.name(), gone.row.address().toBytes());
       gone.missedScans++;
       changed |= gone.missedScans <= MISSED_SCANS_BEFORE_DELETE;

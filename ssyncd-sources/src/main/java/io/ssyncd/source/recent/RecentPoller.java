@@ -208,7 +208,7 @@ final class RecentPoller implements Runnable {
       expiry.deleteExpiredIfDue(scannedTables, System.nanoTime());
     }
     reporter.confirm();
-    writeBackWanted |= tableTracker.getAndClearTableRestoreNeeded();
+    writeBackWanted |= tableTracker.consumeNewTableNeedsRestoreFlag();
     if (writeBackWanted && writeBack.request(System.nanoTime())) {
       writeBackWanted = false;
       reporter.replaced();
@@ -284,7 +284,7 @@ final class RecentPoller implements Runnable {
       boolean changed = publishChanges(table, reading, compare);
       schedule.read(name, System.nanoTime(), cost, changed);
       health.pause(name, schedule.pauseNanos(name));
-      reading.updateHitCountWarning(health);
+      reading.updateTooManyHitsWarning(health);
     } catch (NoSuchFileException e) {
       tableTracker.markTableListStale();
       schedule.skip(name, System.nanoTime());

@@ -60,7 +60,7 @@ public final class RecentSource implements SessionSource {
   }
 
   @Override
-  public boolean supportsStandby() {
+  public boolean canReportChangesOnFollower() {
     return true;
   }
 
@@ -70,7 +70,7 @@ public final class RecentSource implements SessionSource {
    * describes only the polling done as leader.
    */
   @Override
-  public synchronized void startStandby(StandbyIntake intake, long sinceMs) {
+  public synchronized void startReportingChangesOnFollower(StandbyIntake intake, long sinceMs) {
     Intake packets = new StandbyAdapter(intake, sinceMs, record -> true);
     startPoller(
         new RecentPoller(tables, packets, new SourceHealth(), new WriteBack(), conntrackCheck),
@@ -148,7 +148,7 @@ public final class RecentSource implements SessionSource {
             "conntrack_hints",
             "Number of times that a new flow reported by conntrack requested a scan of the"
                 + " xt_recent tables ahead of schedule.",
-            newFlows.outputReadCount()));
+            newFlows.nonEmptyOutputReadCount()));
     all.add(
         Figure.counter(
             "conntrack_restarts",

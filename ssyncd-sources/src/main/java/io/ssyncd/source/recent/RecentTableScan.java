@@ -71,7 +71,7 @@ final class RecentTableScan implements RowHandler {
   }
 
   /** Warns if an entry has more hits than can be replicated, and clears the warning otherwise. */
-  void updateHitCountWarning(SourceHealth health) {
+  void updateTooManyHitsWarning(SourceHealth health) {
     int most = RecentEntry.MAX_STAMPS;
     if (maxHits <= most) {
       health.clear(HITS, table.name());

@@ -79,7 +79,7 @@ final class RecentTableTracker {
    * Returns whether an xt_recent table has appeared in the kernel since the previous call and needs
    * its replicated entries restored. Clears that indication.
    */
-  boolean getAndClearTableRestoreNeeded() {
+  boolean consumeNewTableNeedsRestoreFlag() {
     boolean appeared = restoreNeeded;
     restoreNeeded = false;
     return appeared;

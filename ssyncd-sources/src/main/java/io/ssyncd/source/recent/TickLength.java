@@ -39,7 +39,7 @@ final class TickLength {
    * kernel, when the counter is near 2^32, or if the result matches no known tick rate.
    */
   static OptionalLong estimateFromUptime(JiffiesReader.Reading reading, JiffiesWidth width) {
-    double seconds = reading.nanos() / 1e9 - WRAP_SECONDS;
+    double seconds = reading.sampledAtNanos() / 1e9 - WRAP_SECONDS;
     if (width == JiffiesWidth.BITS_32 || Math.abs(seconds) < NEAR_WRAP_SECONDS) {
       return OptionalLong.empty();
     }
@@ -52,10 +52,10 @@ final class TickLength {
    *
    * @throws IOException if the result matches no tick rate that Linux supports
    */
-  static long measureBetween(
+  static long measureTickNanosBetween(
       JiffiesReader.Reading first, JiffiesReader.Reading second, JiffiesWidth width)
       throws IOException {
-    double seconds = (second.nanos() - first.nanos()) / 1e9;
+    double seconds = (second.sampledAtNanos() - first.sampledAtNanos()) / 1e9;
     double measured = width.since(second.jiffies(), first.jiffies()) / seconds;
     return tickNanosForSupportedRate(measured, 1.5 / seconds)
         .orElseThrow(

@@ -27,7 +27,7 @@ class FlowKeysTest {
   }
 
   @Test
-  void keyUsesTheClientAddressBeforeTheServiceAddress() {
+  void mapKeyListsClientAddressFirstAndServiceAddressSecond() {
     assertThat(keys(IPV4_ADDR)).containsExactly("10.1.0.7");
     assertThat(keys(IPV4_ADDR, IPV4_ADDR)).containsExactly("10.1.0.7 . 10.2.0.9");
     assertThat(keys(IPV4_ADDR, INET_PROTO)).containsExactly("10.1.0.7 . 6");

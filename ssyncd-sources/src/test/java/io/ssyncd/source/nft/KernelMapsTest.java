@@ -346,7 +346,7 @@ class KernelMapsTest {
         }
         """);
     namespace.sendPackets("127.0.0.1", 1);
-    namespace.addAddress("10.0.0.2");
+    namespace.addLoopbackAddress("10.0.0.2");
     namespace.sendPackets("10.0.0.2", 1);
     try (NftMaps maps = accessMethod.open(namespace)) {
       MapShape map = maps.find(CLIENTS).orElseThrow();

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 /** Tests glob patterns on map names that contain spaces, dots and slashes. */
 class MapGlobsTest {
   @Test
-  void starsAndQuestionMarksStandForAnyCharacters() {
+  void globsSupportStarAndQuestionMarkWildcards() {
     MapGlobs globs =
         new MapGlobs(List.of("inet shop clients*", "ip nftlb persist-?", "* a.b/*/80"));
     assertThat(globs.match("inet shop clients")).isTrue();

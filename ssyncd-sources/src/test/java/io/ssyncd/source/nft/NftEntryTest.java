@@ -40,7 +40,7 @@ class NftEntryTest {
   }
 
   @Test
-  void setElementsHaveNoValue() {
+  void encodesNftSetElementWithKeyButNoValue() {
     FieldTypes both = new FieldTypes(List.of(FieldType.ETHER_ADDR, FieldType.INET_SERVICE));
     MapShape set = map(both, FieldTypes.NONE);
     Bytes key = bytes("0200000a0bff000001bb0000");
@@ -65,7 +65,7 @@ class NftEntryTest {
    * the remaining time is used.
    */
   @Test
-  void lifetimeIsElementOrMapTimeoutUnlessRemainingTimeIsLonger() {
+  void derivesLifetimeFromTimeoutOrLongerRemainingTime() {
     assertThat(NftEntry.of(CLIENTS, element(1, 0, NOW + 1), NOW).lifeMs()).isEqualTo(120_000);
     assertThat(NftEntry.of(CLIENTS, element(1, 9_000, NOW + 1), NOW).lifeMs()).isEqualTo(9_000);
     assertThat(NftEntry.of(CLIENTS, element(1, 0, NOW + 200_500), NOW).lifeMs()).isEqualTo(201_000);

@@ -70,7 +70,7 @@ class NftMapScanTest {
   }
 
   @Test
-  void expiryCheckRepeatsEveryQuarterTimeoutButLessOftenIfItIsSlow() {
+  void expiryCheckRunsLessOftenWhenItIsSlow() {
     long quarter = TimeUnit.MILLISECONDS.toNanos(LIFE / 4);
     map.scheduleExpiryCheck(7, 1_000_000);
     assertThat(map.isExpiryCheckDue(6 + quarter)).isFalse();

@@ -95,7 +95,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void refreshesAreThrottledAndTheFinalExpiryIsReportedWhenIdle() {
+  void throttlesExpiryUpdatesButReportsTheLastOne() {
     poll(ONE, LIFE);
     int reportedCount = 0;
     for (int second = 0; second < 60; second++) {
@@ -179,7 +179,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void anElementThatWasPurgedWhileTheDaemonWasDownIsNotAdopted() {
+  void doesNotReplicateElementPurgedWhileDaemonWasDown() {
     intake.recordBulkDeletionTime(key().scope(), steadyMs);
 
     assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
@@ -189,7 +189,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void keepsNewerReplicatedBackendWhenSecondPollFindsStaleElement() {
+  void staleKernelElementDoesNotOverwriteReplicatedBackend() {
     replicate(TWO, LIFE);
     pollWithoutTheElement();
 
@@ -200,7 +200,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void ignoresPurgedElementThatFirstAppearsInSecondPoll() {
+  void ignoresPurgedElementEvenIfFirstPollMissedIt() {
     intake.recordBulkDeletionTime(key().scope(), steadyMs);
     pollWithoutTheElement();
     assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
@@ -209,7 +209,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void keepsReplicatedExpiryWhenSecondPollFindsStaleElement() {
+  void staleKernelElementDoesNotShortenReplicatedExpiry() {
     replicate(ONE, LIFE);
     pollWithoutTheElement();
 
@@ -217,7 +217,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void keepsRecordDeletedWhenSecondPollFindsStaleElement() {
+  void staleKernelElementDoesNotUndoReplicatedDeletion() {
     replicate(ONE, LIFE);
     steadyMs = deleteRecord() + 1_000;
     pollWithoutTheElement();
@@ -229,7 +229,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void replicatesElementFoundInSecondPollIfClusterHasNoNewerRecord() {
+  void replicatesElementThatFirstPollMissed() {
     pollWithoutTheElement();
     assertThat(poll(ONE, LIFE - 30_000)).as("no record").hasSize(1);
 
@@ -308,7 +308,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void resyncFindsDroppedChanges() {
+  void resyncRecoversChangesThatWereNotReplicated() {
     poll(ONE, LIFE);
     intake.setQueueFull(true);
     steadyMs += 60_000;

@@ -226,7 +226,7 @@ class NftSourceKernelTest {
   }
 
   @Test
-  void flushDeletesRecordsButRulesetReloadTriggersAWriteBack() throws Exception {
+  void flushDeletesRecordsButRulesetReloadTriggersRestore() throws Exception {
     write(0, 10_000, 100_000);
     start();
     await().atMost(AWAIT_TIMEOUT).until(() -> replicatedCount() == 10_000);
@@ -248,8 +248,8 @@ class NftSourceKernelTest {
   /** The poll interval is one hour, so only a connection event can reveal the new client. */
   @Test
   void newClientIsReportedWithoutAPoll() throws Exception {
-    namespace.addAddress("10.0.0.1");
-    namespace.addAddress("10.0.0.2");
+    namespace.addLoopbackAddress("10.0.0.1");
+    namespace.addLoopbackAddress("10.0.0.2");
     source = new NftSource(config(Duration.ofHours(1)));
     start();
     await().until(() -> pollCount() > 0);
@@ -267,7 +267,7 @@ class NftSourceKernelTest {
 
   @Test
   void idleClientIsReplicatedWithItsExactExpiry() throws Exception {
-    namespace.addAddress("10.0.0.1");
+    namespace.addLoopbackAddress("10.0.0.1");
     start();
     namespace.sendPackets("10.0.0.1", 1);
     await().until(() -> replicatedCount() == 1);

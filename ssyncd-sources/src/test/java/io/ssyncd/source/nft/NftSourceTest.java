@@ -119,7 +119,7 @@ class NftSourceTest {
   }
 
   @Test
-  void recreatedMapTriggersAWriteBackAndDeletesNothing() {
+  void recreatedMapTriggersRestoreAndDeletesNoRecords() {
     startWith(9);
     kernel.createMap(MAP, 0);
 
@@ -133,7 +133,7 @@ class NftSourceTest {
   }
 
   @Test
-  void mapRecreatedBeforeTheFirstPollIsWrittenBack() {
+  void requestsRestoreWhenMapIsRecreatedBeforeFirstPoll() {
     startWith(3);
     source.stop();
     kernel.createMap(MAP, 0);
@@ -239,7 +239,7 @@ class NftSourceTest {
   }
 
   @Test
-  void resyncReportsDroppedChanges() {
+  void resyncRecoversChangesDroppedByFullQueue() {
     startWith(3);
     long before = source.status().events();
     intake.setQueueFull(true);

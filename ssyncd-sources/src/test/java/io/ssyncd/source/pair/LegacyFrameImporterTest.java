@@ -105,7 +105,7 @@ class LegacyFrameImporterTest {
    * those sessions were not throttled.
    */
   @Test
-  void sessionsAreStoredByLabelOnceAllMembersSupportLabels() throws Exception {
+  void importsSessionsWithStableIdsOnceAllMembersSupportThem() throws Exception {
     config = farm(2, 1);
     receiveSession(0, "before", T0);
     cluster.enableStableServiceAndBackendIds();
@@ -206,7 +206,7 @@ class LegacyFrameImporterTest {
     importer.onConnected();
     receiveSession(0, "a", T0);
     assertThat(importer.importedKeys().countsByScope()).containsEntry(Scope.farm("f1"), 2);
-    assertThat(importer.importedKeys().countNotSeenSince(2)).isEqualTo(1);
+    assertThat(importer.importedKeys().countKeysNotResentSinceConnection(2)).isEqualTo(1);
     assertThat(http().added()).isEqualTo(2);
     assertThat(http().unchanged()).isEqualTo(1);
   }
@@ -227,7 +227,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void rejectsSessionIfOneByteIdMatchesSeveralServicesOrBackends() throws Exception {
+  void rejectsSessionWithAmbiguousServiceOrBackendId() throws Exception {
     config = farm(300, 1);
     receiveSession(44, "a", T0);
     assertThat(sessions()).isZero();
@@ -272,7 +272,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void liveUpdateCorrectsEstimatedLastSeenTimesOfImportedEntries() throws Exception {
+  void correctsImportedTimestampsWhenMasterReportsNewClient() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
     importer.onFrame(new PairFrame.Entry(client(2), 64, 1, counter - 10 * HZ), false);
@@ -280,7 +280,7 @@ class LegacyFrameImporterTest {
     importer.replicatePendingXtRecentEntries();
     assertThat(age(1)).isZero();
     assertThat(age(2)).isEqualTo(10_000);
-    assertThat(importer.clockEstimates().anchored()).isFalse();
+    assertThat(importer.timestampConversionReport().anchored()).isFalse();
     // A new client arrives 5 s later. Its timestamp shows that the newest entry of the initial dump
     // was already 40 s old.
     advanceTime(Duration.ofSeconds(5));
@@ -289,7 +289,7 @@ class LegacyFrameImporterTest {
     importer.replicatePendingXtRecentEntries();
     assertThat(age(1)).isEqualTo(45_000);
     assertThat(age(2)).isEqualTo(55_000);
-    assertThat(importer.clockEstimates().anchored()).isTrue();
+    assertThat(importer.timestampConversionReport().anchored()).isTrue();
     assertThat(recent().added()).isEqualTo(3);
     assertThat(recent().frames()).isEqualTo(3);
     importer.replicatePendingXtRecentEntries();
@@ -318,8 +318,8 @@ class LegacyFrameImporterTest {
       importer.onFrame(new PairFrame.Entry(client(1), 64, 1, 1_000_000 + 1000L * second), true);
       advanceTime(Duration.ofSeconds(5));
     }
-    assertThat(importer.clockEstimates().measured()).hasValue(1000);
-    assertThat(importer.clockEstimates().jiffiesPerSecond()).isEqualTo(250);
+    assertThat(importer.timestampConversionReport().measured()).hasValue(1000);
+    assertThat(importer.timestampConversionReport().jiffiesPerSecond()).isEqualTo(250);
   }
 
   @Test
@@ -376,7 +376,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void liveUpdateCorrectsClockEstimateSkewedByFutureTimestampInDump() throws Exception {
+  void recoversFromFutureTimestampSentByLegacyMaster() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     long year = 365L * 86_400 * HZ;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
@@ -401,7 +401,7 @@ class LegacyFrameImporterTest {
    * in the meantime.
    */
   @Test
-  void cancelsDelayedDeletionIfClientUsesTheRecordInTheNewCluster() throws Exception {
+  void cancelsPendingDeletionWhenClusterRefreshesTheRecord() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     for (String key : new String[] {"used", "unused", "other"}) {
       receiveSession(0, key, T0);

@@ -24,7 +24,7 @@ class LegacyMasterOutageTimerTest {
    * right after accepting it.
    */
   @Test
-  void masterThatClosesConnectionsImmediatelyCountsAsAbsent() {
+  void outageContinuesIfMasterClosesEachConnectionImmediately() {
     for (int i = 0; i < 30; i++) {
       absence.onConnected(now);
       absence.onDisconnected(now);
@@ -40,7 +40,7 @@ class LegacyMasterOutageTimerTest {
   }
 
   @Test
-  void longLivedConnectionResetsTheAbsenceTimer() {
+  void stableConnectionToMasterResetsOutageTimer() {
     advanceTime(Duration.ofSeconds(20));
     absence.onConnected(now);
     advanceTime(Duration.ofSeconds(60));

@@ -44,14 +44,14 @@ class PollScheduleTest {
   }
 
   @Test
-  void earlyPollRequestIsNotPostponedToPollTablesTogether() {
+  void earlyPollIsNotDelayedByBatching() {
     recordUnchangedPolls("A", 100_000);
     schedule.hint(5 * MS);
     assertThat(schedule.idle(Set.of("A"), 5 * MS, 1000 * MS)).isEqualTo(10 * MS);
   }
 
   @Test
-  void idleTimeNeverExceedsTheGivenMaximum() {
+  void waitBetweenPollsNeverExceedsTheMaximum() {
     recordUnchangedPolls("A", 100_000);
     assertThat(schedule.idle(Set.of("A"), 0, 150 * MS)).isEqualTo(150 * MS);
     assertThat(schedule.idle(Set.of(), 0, 150 * MS)).isEqualTo(150 * MS);
@@ -105,7 +105,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void earlyPollRequestAffectsOnlyTablesThatAreCheapToRead() {
+  void earlyPollRequestSkipsExpensiveTables() {
     recordUnchangedPolls("small", 20_000);
     recordUnchangedPolls("large", 300 * MS);
     long large = schedule.due("large", 0);

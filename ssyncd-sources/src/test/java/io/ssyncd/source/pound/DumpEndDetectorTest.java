@@ -39,7 +39,7 @@ class DumpEndDetectorTest {
     }
 
     @Override
-    public boolean trySendMarker() {
+    public boolean trySendEndOfDumpMarker() {
       if (busy) {
         return false;
       }
@@ -54,10 +54,10 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void sessionDumpEndsWhenEndMarkerIsSentAndBothSocketQueuesAreDrained() throws IOException {
+  void dumpEndsAfterEndMarkerOnceSocketIsDrained() throws IOException {
     assertThat(advance(0, 1)).isNull();
     wire.unsent = OptionalInt.of(0);
-    dump.onCanary(CANARY);
+    dump.onCanarySessionReported(CANARY);
     assertThat(advance(40, 2)).isNull();
     assertThat(wire.marks).isEqualTo(1);
     assertThat(advance(40, 3)).isNull();
@@ -84,7 +84,7 @@ class DumpEndDetectorTest {
   void sendingTheEndMarkerIsRetriedIfTheSocketIsBusyWithSessionWrites() throws IOException {
     wire.unsent = OptionalInt.of(0);
     wire.busy = true;
-    dump.onCanary(CANARY);
+    dump.onCanarySessionReported(CANARY);
     assertThat(advance(0, 1)).isNull();
     wire.busy = false;
     assertThat(advance(0, 2)).isNull();
@@ -93,7 +93,7 @@ class DumpEndDetectorTest {
 
   @Test
   void dumpDoesNotCompleteIfPoundExitsAfterTheEndMarkerIsSent() throws IOException {
-    dump.onCanary(CANARY);
+    dump.onCanarySessionReported(CANARY);
     wire.unsent = OptionalInt.of(0);
     assertThat(advance(0, 1)).isNull();
     wire.unsent = OptionalInt.of(0);
@@ -108,8 +108,8 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void poundLivenessStaysUnknownIfDumpContainsOnlyAnOutdatedProbeSession() throws IOException {
-    dump.onCanary(OLDER);
+  void outdatedProbeDoesNotProveThatPoundIsAlive() throws IOException {
+    dump.onCanarySessionReported(OLDER);
     Dump done = runDumpToCompletion();
     assertThat(done.liveness()).isEqualTo(Dump.Liveness.UNPROVEN);
     assertThat(done.proves()).isFalse();
@@ -126,7 +126,7 @@ class DumpEndDetectorTest {
   @Test
   void idleTimeoutEndsTheDumpIfSocketQueueSizesAreUnavailable() throws IOException {
     wire.unsent = OptionalInt.empty();
-    dump.onCanary(CANARY);
+    dump.onCanarySessionReported(CANARY);
     assertThat(advance(10, 1)).isNull();
     assertThat(advance(10, 400)).isNull();
     assertThat(advance(0, 899)).isNull();

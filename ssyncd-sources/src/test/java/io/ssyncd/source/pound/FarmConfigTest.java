@@ -204,7 +204,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void nameMismatchErrorMentionsATrailingComment() throws Exception {
+  void farmNameErrorExplainsThatTrailingCommentIsPartOfName() throws Exception {
     Path file = file("f1.cfg", "Name f1 # shop\n");
 
     assertThatThrownBy(() -> FarmConfig.read(file, "f1"))
@@ -229,7 +229,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void newestModificationTimeCoversMainFileAndIncludedFilesAndDirectories() throws Exception {
+  void modificationTimeIsNewestOfConfigAndItsIncludes() throws Exception {
     Files.createDirectory(dir.resolve("d"));
     Path inDirectory = file("d/a.cfg", "Alive 5\n");
     Path included = file("b.inc", "Grace 1\n");

@@ -31,9 +31,11 @@ class PeerProcessTest {
   }
 
   @Test
-  void configReadTimeIsForkTimeForFirstWorkerAndParentStartForLaterWorkers() {
-    assertThat(PeerProcess.estimateConfigReadTicks(1000, 1040)).isEqualTo(1040);
-    assertThat(PeerProcess.estimateConfigReadTicks(1000, 90_000)).as("a later one").isEqualTo(1000);
+  void estimatesWhenPoundWorkerLoadedItsConfig() {
+    assertThat(PeerProcess.estimateConfigReadTimeInTicksSinceBoot(1000, 1040)).isEqualTo(1040);
+    assertThat(PeerProcess.estimateConfigReadTimeInTicksSinceBoot(1000, 90_000))
+        .as("a later one")
+        .isEqualTo(1000);
   }
 
   @Test
@@ -54,7 +56,7 @@ class PeerProcessTest {
       ProcessHandle fork = monitor.children().findFirst().orElseThrow();
       PeerProcess worker = PeerProcess.findRunning(fork.pid()).orElseThrow();
       assertThat(worker.startTicks()).isGreaterThan(parent.startTicks());
-      assertThat(worker.findMonitor()).contains(parent);
+      assertThat(worker.findPoundParentProcess()).contains(parent);
     } finally {
       monitor.destroyForcibly().waitFor();
     }

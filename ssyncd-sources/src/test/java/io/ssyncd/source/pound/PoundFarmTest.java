@@ -237,7 +237,7 @@ class PoundFarmTest {
   }
 
   @Test
-  void acceptsSessionWithConfigIndexesOnlyIfBackendAddressStillMatches() throws Exception {
+  void acceptsSessionOnlyIfItsBackendPositionAndAddressMatch() throws Exception {
     PoundFarm farm = farm(on80(WEB, API));
     assertThat(farm.place(sessionAt(0, 1, 0)).session()).isEqualTo(sessionAt(0, 1, 0));
     assertThat(farm.place(sessionAt(0, 2, 0)).reason()).isEqualTo(Reason.UNKNOWN_SERVICE);

@@ -12,37 +12,37 @@ class PoundRestartDetectorTest {
 
   @Test
   void acceptsOnlyThePoundProcessThatReceivedTheRestoredSessions() {
-    binding.selectProcessToReplicate(FIRST, FIRST);
-    assertThat(binding.isSameProcessElseRecordRestart(FIRST)).isTrue();
-    assertThat(binding.isSameProcessElseRecordRestart(SECOND)).isFalse();
-    binding.selectProcessToReplicate(SECOND, SECOND);
-    assertThat(binding.isSameProcessElseRecordRestart(SECOND)).isTrue();
+    binding.rememberExpectedPoundProcess(FIRST, FIRST);
+    assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isTrue();
+    assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isFalse();
+    binding.rememberExpectedPoundProcess(SECOND, SECOND);
+    assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isTrue();
   }
 
   @Test
   void rejectsPoundProcessStartedAfterSessionsWereRestored() {
-    binding.selectProcessToReplicate(SECOND, FIRST);
-    assertThat(binding.isSameProcessElseRecordRestart(SECOND)).isFalse();
+    binding.rememberExpectedPoundProcess(SECOND, FIRST);
+    assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isFalse();
   }
 
   @Test
   void acceptsRunningPoundProcessIfNoSessionsWereRestored() {
-    binding.selectProcessToReplicate(FIRST, null);
-    assertThat(binding.isSameProcessElseRecordRestart(FIRST)).isTrue();
+    binding.rememberExpectedPoundProcess(FIRST, null);
+    assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isTrue();
   }
 
   @Test
-  void rejectsPoundProcessIfNoneWasConnectedAtBindTime() {
-    binding.selectProcessToReplicate(null, null);
-    assertThat(binding.isSameProcessElseRecordRestart(FIRST)).isFalse();
+  void rejectsPoundThatConnectsOnlyAfterReplicationStarts() {
+    binding.rememberExpectedPoundProcess(null, null);
+    assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isFalse();
   }
 
   @Test
   void acceptsRestartedPoundOnSecondAttemptEvenIfSessionRestoreFailed() {
-    binding.selectProcessToReplicate(FIRST, FIRST);
-    assertThat(binding.isSameProcessElseRecordRestart(SECOND)).isFalse();
+    binding.rememberExpectedPoundProcess(FIRST, FIRST);
+    assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isFalse();
     // the write to the second process failed, and the node continues anyway
-    binding.selectProcessToReplicate(SECOND, FIRST);
-    assertThat(binding.isSameProcessElseRecordRestart(SECOND)).isTrue();
+    binding.rememberExpectedPoundProcess(SECOND, FIRST);
+    assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isTrue();
   }
 }

@@ -20,7 +20,7 @@ class PoundVerificationDumpScheduleTest {
   }
 
   @Test
-  void requestsDumpOfLargeFarmOnlyIfPoundDeletedAnUnexpiredSession() {
+  void unexpectedSessionDeletionTriggersDumpOfLargeFarm() {
     assertThat(schedule.isDumpDue(1_000, 500_000, 0)).isFalse();
     schedule.onSessionDeletedBeforeExpiry();
     assertThat(schedule.isDumpDue(100_000, 1, 0)).isTrue();

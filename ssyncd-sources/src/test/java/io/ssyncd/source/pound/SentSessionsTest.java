@@ -40,7 +40,7 @@ class SentSessionsTest {
   }
 
   @Test
-  void keepsSessionThatIsResentWhileItsOldVersionIsBeingRemoved() {
+  void removalKeepsSessionThatIsResentConcurrently() {
     sent.add(List.of(session(1, 1_000)));
 
     sent.removeIf(

@@ -29,12 +29,12 @@ class StandbySessionPublisherTest {
         }
 
         @Override
-        public TableView table() {
+        public TableView replicatedState() {
           return new TableIntake().table();
         }
 
         @Override
-        public boolean readsLabels() {
+        public boolean allMembersSupportServiceLabels() {
           return false;
         }
       };

@@ -225,7 +225,7 @@ class ConntrackEventsTest {
             .until(
                 () -> {
                   String next = "10.9.0." + ++client[0];
-                  balancer.addAddress(next);
+                  balancer.addLoopbackAddress(next);
                   balancer.sendPackets(next, 1);
                   return source.status().warnings().stream()
                       .anyMatch(warning -> warning.code().equals("conntrack-silent"));

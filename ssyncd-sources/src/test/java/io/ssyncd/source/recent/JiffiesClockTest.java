@@ -33,7 +33,7 @@ class JiffiesClockTest {
 
   @ParameterizedTest
   @CsvSource({"100,100", "100,250", "250,1000", "1000,100", "300,250", "1000,1000"})
-  void conversionBetweenHostsPreservesTimestampAgeWithinOneTickPerHost(int hzThere, int hzHere) {
+  void timestampKeepsItsAgeWhenCopiedBetweenHosts(int hzThere, int hzHere) {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     JiffiesMoment there = moment(JiffiesWidth.BITS_64, hzThere, 4_294_967_296L + 7_000_000);
@@ -97,7 +97,7 @@ class JiffiesClockTest {
     JiffiesReader.Reading second =
         new JiffiesReader.Reading(9_000_000_000L + 311_000_000, 1000 + hz * 311L / 1000);
 
-    assertThat(TickLength.measureBetween(first, second, JiffiesWidth.BITS_64))
+    assertThat(TickLength.measureTickNanosBetween(first, second, JiffiesWidth.BITS_64))
         .isEqualTo(1_000_000_000L / hz);
   }
 
@@ -117,7 +117,8 @@ class JiffiesClockTest {
     JiffiesReader.Reading first = new JiffiesReader.Reading(0, 1000);
     JiffiesReader.Reading second = new JiffiesReader.Reading(300_000_000, 1000);
 
-    assertThatThrownBy(() -> TickLength.measureBetween(first, second, JiffiesWidth.BITS_64))
+    assertThatThrownBy(
+            () -> TickLength.measureTickNanosBetween(first, second, JiffiesWidth.BITS_64))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("0 Hz");
   }
@@ -136,7 +137,7 @@ class JiffiesClockTest {
 
   /** Regression test: on a host with busy CPUs, xt_recent entries appeared one second too old. */
   @Test
-  void jiffiesSampleUsesEndTimeOfSlowTimerListRead(@TempDir Path dir) throws Exception {
+  void slowTimerListReadDoesNotBackdateJiffiesSample(@TempDir Path dir) throws Exception {
     Path fifo = dir.resolve("timer_list");
     assertThat(new ProcessBuilder("mkfifo", fifo.toString()).start().waitFor()).isZero();
     CompletableFuture<Long> counted =
@@ -159,7 +160,7 @@ class JiffiesClockTest {
     JiffiesReader.Reading reading = new TimerListJiffiesReader(fifo).read();
 
     assertThat(reading.jiffies()).isEqualTo(5);
-    assertThat(reading.nanos() - counted.get()).isGreaterThanOrEqualTo(0);
+    assertThat(reading.sampledAtNanos() - counted.get()).isGreaterThanOrEqualTo(0);
   }
 
   /**
@@ -167,7 +168,7 @@ class JiffiesClockTest {
    * timestamps 15 ms too recent.
    */
   @Test
-  void jiffiesSampleTimeIsTakenRightAfterFirstChunkOfTimerList() throws Exception {
+  void recordsSampleTimeBeforeReadingRestOfTimerList() throws Exception {
     AtomicLong secondReadNanos = new AtomicLong();
     ByteBuffer text =
         ByteBuffer.wrap(
@@ -189,7 +190,7 @@ class JiffiesClockTest {
     JiffiesReader.Reading reading = new TimerListJiffiesReader(Path.of("timer_list")).read(list);
 
     assertThat(reading.jiffies()).isEqualTo(5);
-    assertThat(secondReadNanos.get() - reading.nanos()).isNotNegative();
+    assertThat(secondReadNanos.get() - reading.sampledAtNanos()).isNotNegative();
   }
 
   private interface ChunkedChannel extends ReadableByteChannel {
@@ -246,14 +247,14 @@ class JiffiesClockTest {
    * calibration permanently.
    */
   @Test
-  void jiffiesSampleTimeIsCorrectWhenAnotherWriterRefreshesTheProbeEntry() throws Exception {
+  void readsJiffiesCorrectlyDespiteConcurrentTableWriter() throws Exception {
     SharedTable files = new SharedTable();
 
     JiffiesReader.Reading reading =
         new ScratchTableJiffiesReader(files, "S", JiffiesWidth.BITS_64).read();
 
     assertThat(reading.jiffies()).isEqualTo(7);
-    assertThat(reading.nanos() - files.stampedAt).isNotNegative();
+    assertThat(reading.sampledAtNanos() - files.stampedAt).isNotNegative();
   }
 
   @Test

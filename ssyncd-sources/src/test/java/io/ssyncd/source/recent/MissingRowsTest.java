@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class MissingRowsTest extends RecentSourceFixture {
   @Test
-  void aRowThatVanishesWhileOthersStayIsDeleted() {
+  void deletesRecordWhenOneRowDisappearsFromKernelTable() {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     files.set("T", ParsedRecentRows.formatRow(B, 64, then));
 
@@ -62,7 +62,7 @@ class MissingRowsTest extends RecentSourceFixture {
 
   /** The source is stopped and restarted within one term when the leader rewrites another table. */
   @Test
-  void replicatesRowDeletionMadeDuringPollingPauseOnlyIfTermIsUnchanged() {
+  void replicatesDeletionMissedWhileStoppedOnlyInSameRaftTerm() {
     startWith(ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));
     boolean[] leaderTerm = {true};
     KernelTable table = tables.table("T");
@@ -172,7 +172,7 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
-  void repeatedlyRecreatedTableIsNotWrittenBackEachTime() {
+  void requestsOnlyOneRestoreWhenTableIsRecreatedRepeatedly() {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     for (int i = 0; i < 5; i++) {
       files.recreate("T");

@@ -92,7 +92,7 @@ class RecentEntryExpiryTest {
   }
 
   @Test
-  void forwardClockStepSuspendsExpiryForOneLifetime() {
+  void entriesDoNotExpireEarlyWhenClockJumpsForward() {
     long[] setMs = {0};
     long[] passedMs = {0};
     long beganMs = System.currentTimeMillis();
@@ -133,7 +133,7 @@ class RecentEntryExpiryTest {
   }
 
   @Test
-  void removalOfOnlyExpiredRowsTriggersNoWriteBack() {
+  void removingExpiredRowsTriggersNoRestore() {
     files.set("T", row(A, MINUTE.plusSeconds(5)), row(B, MINUTE.plusSeconds(5)));
     source.start(intake);
     await().until(() -> isReplicated("T", A) && isReplicated("T", B));

@@ -46,7 +46,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void detectsAFullWrapOfTheTimestampRing() {
+  void detectsUpdateThatReplacesAllTimestampsOfARow() {
     long[] ring = LongStream.range(then, then + 32).toArray();
     startWith(ParsedRecentRows.formatRingRow(A, 64, then + 31, 32, ring));
 
@@ -151,10 +151,10 @@ class RecentSourceTest extends RecentSourceFixture {
     KernelTables quiet = new KernelTables(RecentConfig.defaults(), new FakeRecentTableFiles());
     long now = System.nanoTime();
 
-    assertThat(quiet.tryAcquireMalformedRowLogPermit(now)).isTrue();
-    assertThat(quiet.tryAcquireMalformedRowLogPermit(now + Duration.ofSeconds(59).toNanos()))
+    assertThat(quiet.tryAcquirePermitToLogMalformedRow(now)).isTrue();
+    assertThat(quiet.tryAcquirePermitToLogMalformedRow(now + Duration.ofSeconds(59).toNanos()))
         .isFalse();
-    assertThat(quiet.tryAcquireMalformedRowLogPermit(now + Duration.ofSeconds(60).toNanos()))
+    assertThat(quiet.tryAcquirePermitToLogMalformedRow(now + Duration.ofSeconds(60).toNanos()))
         .isTrue();
   }
 

@@ -115,7 +115,7 @@ final class BalancerDaemon {
               config(),
               Map.of(),
               directory.resolve("ssyncd.log"));
-      process().ifPresent(alias::startTracking);
+      process().ifPresent(alias::startAliasProcessForDaemon);
     }
   }
 
@@ -157,7 +157,7 @@ final class BalancerDaemon {
    * @return the reason why the command failed; empty if it exited with 0
    */
   Optional<String> runCommand(String commandName, String argument) {
-    ObjectNode request = ControlCall.request(commandName);
+    ObjectNode request = ControlCall.newRequest(commandName);
     if (!argument.isEmpty()) {
       request.put("to", argument);
     }

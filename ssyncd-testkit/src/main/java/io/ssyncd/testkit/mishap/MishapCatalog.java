@@ -258,14 +258,17 @@ final class MishapCatalog {
             "link-flapping", target -> target.balancer().flapLink(Duration.ofMillis(700))));
   }
 
-  private static Mishap createPacketDropFault(String name, Function<Mishap.Target, String> match) {
+  private static Mishap createPacketDropFault(
+      String name, Function<Mishap.Target, String> iptablesChainAndMatch) {
     return persistentFault(
-        name, target -> addDropRule(target, match.apply(target)), MishapCatalog::removeDropRules);
+        name,
+        target -> addDropRule(target, iptablesChainAndMatch.apply(target)),
+        MishapCatalog::removeDropRules);
   }
 
-  private static void addDropRule(Mishap.Target target, String match)
+  private static void addDropRule(Mishap.Target target, String iptablesChainAndMatch)
       throws IOException, InterruptedException {
-    target.runShell("iptables-legacy -w -A " + match + " -j DROP");
+    target.runShell("iptables-legacy -w -A " + iptablesChainAndMatch + " -j DROP");
   }
 
   private static void removeDropRules(Mishap.Target target)

@@ -191,7 +191,7 @@ final class MishapClientTraffic implements AutoCloseable {
    * Discards the clients created by {@link #startNewClients} and all recorded backend changes.
    * Returns the addresses of the discarded clients.
    */
-  Set<String> discardNewClients() {
+  Set<String> discardNewClientsAndReturnAddresses() {
     stopNewClients();
     Set<String> dismissed =
         newClients.stream().map(each -> each.address).collect(Collectors.toSet());
@@ -285,8 +285,8 @@ final class MishapClientTraffic implements AutoCloseable {
 
   /**
    * Returns the recorded cases in which a client was sent to a different backend. For each client,
-   * only the first case that matches the filter is returned. {@link #discardNewClients} clears the
-   * recorded cases.
+   * only the first case that matches the filter is returned. {@link
+   * #discardNewClientsAndReturnAddresses} clears the recorded cases.
    */
   List<BackendChange> findBackendChanges(Predicate<BackendChange> filter) {
     Set<String> seen = new HashSet<>();

@@ -44,7 +44,7 @@ final class MishapRoundRunner implements AutoCloseable {
     try {
       body.run(testbed, round);
       if (!round.needsNewCluster()) {
-        testbed.discardNewClients();
+        testbed.discardClientsCreatedDuringRound();
       }
     } catch (IOException | RuntimeException | AssertionError e) {
       round.recordStatuses("after the error", testbed.fetchAllStatuses());
@@ -78,7 +78,7 @@ final class MishapRoundRunner implements AutoCloseable {
       current = testbed;
       try {
         testbed.start();
-        testbed.discardNewClients();
+        testbed.discardClientsCreatedDuringRound();
       } catch (IOException e) {
         if (attempt == START_ATTEMPTS) {
           throw e;

@@ -209,8 +209,8 @@ final class MishapTestbed implements AutoCloseable {
    * table holds only 100 entries by default, so those entries would otherwise evict the long-lived
    * clients.
    */
-  void discardNewClients() throws IOException, InterruptedException {
-    Set<String> addresses = traffic.discardNewClients();
+  void discardClientsCreatedDuringRound() throws IOException, InterruptedException {
+    Set<String> addresses = traffic.discardNewClientsAndReturnAddresses();
     for (Balancer balancer : balancers) {
       Void unused =
           balancer

@@ -44,13 +44,13 @@ final class ProcessAlias {
    * track that process in place of the daemon. A background thread starts the process once the
    * daemon has set its own process name to {@code ssyncd}.
    */
-  void startTracking(ProcessHandle daemon) {
-    Thread thread = new Thread(() -> runAliasUntilExit(daemon), "alias-" + name);
+  void startAliasProcessForDaemon(ProcessHandle daemon) {
+    Thread thread = new Thread(() -> runAliasProcessUntilDaemonExits(daemon), "alias-" + name);
     thread.setDaemon(true);
     thread.start();
   }
 
-  private void runAliasUntilExit(ProcessHandle daemon) {
+  private void runAliasProcessUntilDaemonExits(ProcessHandle daemon) {
     Path comm = Path.of("/proc", Long.toString(daemon.pid()), "comm");
     try {
       while (!Files.readString(comm).strip().equals("ssyncd")) {

@@ -24,7 +24,7 @@ record Status(Balancer balancer, int exit, JsonNode json, @Nullable String error
   static Status fetchFrom(Balancer balancer) {
     try {
       ControlCall.Reply reply =
-          ControlCall.send(balancer.daemon().socket(), ControlCall.request("status"), TIMEOUT);
+          ControlCall.send(balancer.daemon().socket(), ControlCall.newRequest("status"), TIMEOUT);
       return new Status(balancer, reply.exit(), reply.result(), reply.error());
     } catch (IOException e) {
       return new Status(balancer, NO_RESPONSE, MissingNode.getInstance(), e.getMessage());

@@ -1,6 +1,6 @@
 package io.ssyncd.testkit.release;
 
-import static io.ssyncd.testkit.ControlCall.request;
+import static io.ssyncd.testkit.ControlCall.newRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.testkit.DaemonMember;
@@ -49,7 +49,8 @@ final class DatasetWorkload implements Workload {
     newest =
         TestbedRequests.sendExpectingSuccess(
                 leader,
-                request(first ? "data-start" : "data-snapshot").put("set", ReleaseTestbed.DATASET))
+                newRequest(first ? "data-start" : "data-snapshot")
+                    .put("set", ReleaseTestbed.DATASET))
             .result()
             .path("generation")
             .asText();

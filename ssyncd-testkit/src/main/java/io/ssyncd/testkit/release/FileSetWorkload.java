@@ -1,6 +1,6 @@
 package io.ssyncd.testkit.release;
 
-import static io.ssyncd.testkit.ControlCall.request;
+import static io.ssyncd.testkit.ControlCall.newRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -35,14 +35,14 @@ final class FileSetWorkload implements Workload {
   public void applyChangeAndAwaitCommit(DaemonMember leader, int round) {
     TreeEdits.applyEditsForRound(testbed.fileSetDirectory(leader), round);
     SortedMap<String, String> tree = TreeListing.of(testbed.fileSetDirectory(leader));
-    publish(leader, request("files-write").put("note", "round " + round), tree);
+    publish(leader, newRequest("files-write").put("note", "round " + round), tree);
   }
 
   /** Rolls the file set back to its first version. The rollback is published as a new version. */
   void restoreFirstVersion(DaemonMember leader) {
     long first = versions.firstKey();
     publish(
-        leader, request("files-restore").put("number", first), versions.firstEntry().getValue());
+        leader, newRequest("files-restore").put("number", first), versions.firstEntry().getValue());
   }
 
   private void publish(DaemonMember leader, ObjectNode request, SortedMap<String, String> tree) {

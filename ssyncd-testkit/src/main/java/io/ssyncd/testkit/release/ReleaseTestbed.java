@@ -1,6 +1,6 @@
 package io.ssyncd.testkit.release;
 
-import static io.ssyncd.testkit.ControlCall.request;
+import static io.ssyncd.testkit.ControlCall.newRequest;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.testkit.BalancerNetwork;
@@ -65,25 +65,27 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   /**
-   * Creates balancers with all features and with the state that {@link #saveTo} wrote. Starts no
-   * daemon and no Pound.
+   * Creates balancers with all features and with the state that {@link #moveMemberDataTo} wrote.
+   * Starts no daemon and no Pound.
    *
-   * @param saved the directory with the saved state, whose contents are moved into the testbed
+   * @param savedStateDirectory the directory with the saved state, whose contents are moved into
+   *     the testbed
    * @param settings lines for all configuration files, as for {@link ClusterSpec#addConfigLine}
    */
-  public static ReleaseTestbed load(Path directory, Path saved, String... settings)
+  public static ReleaseTestbed createFromSavedState(
+      Path directory, Path savedStateDirectory, String... settings)
       throws IOException, InterruptedException {
     for (String member : MEMBERS) {
       Path memberDirectory = Files.createDirectories(directory.resolve(member));
-      Files.move(saved.resolve(member), memberDirectory.resolve("data"));
-      Files.move(saved.resolve(member + ".files"), memberDirectory.resolve(FILE_SET));
+      Files.move(savedStateDirectory.resolve(member), memberDirectory.resolve("data"));
+      Files.move(savedStateDirectory.resolve(member + ".files"), memberDirectory.resolve(FILE_SET));
     }
     return create(
         directory,
         Set.of(Feature.values()),
         member ->
             DataHost.createFromBtrfsImage(
-                diskDirectory(directory, member), saved.resolve(member + ".btrfs")),
+                diskDirectory(directory, member), savedStateDirectory.resolve(member + ".btrfs")),
         settings);
   }
 
@@ -205,7 +207,7 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Moves each member's data directory, file set and disk image into the target directory. All
    * daemons must be stopped.
    */
-  void saveTo(Path target) throws IOException {
+  void moveMemberDataTo(Path target) throws IOException {
     for (DaemonMember member : cluster().members()) {
       Files.move(member.dataDirectory(), target.resolve(member.name()));
       Files.move(fileSetDirectory(member), target.resolve(member.name() + ".files"));
@@ -234,7 +236,8 @@ public final class ReleaseTestbed implements AutoCloseable {
     cluster()
         .awaitThat(
             member.name() + " accepts leadership",
-            () -> TestbedRequests.send(member, request("switch").put("to", "master")).exit() == 0);
+            () ->
+                TestbedRequests.send(member, newRequest("switch").put("to", "master")).exit() == 0);
     cluster().awaitThat(member.name() + " collects", () -> cluster().awaitLeader() == member);
   }
 
@@ -254,7 +257,7 @@ public final class ReleaseTestbed implements AutoCloseable {
               member.name() + " reports file version " + number + " on all members",
               () -> {
                 JsonNode set =
-                    TestbedRequests.send(member, request("files-status"))
+                    TestbedRequests.send(member, newRequest("files-status"))
                         .result()
                         .path("sets")
                         .path(0);

@@ -1,6 +1,6 @@
 package io.ssyncd.testkit.release;
 
-import static io.ssyncd.testkit.ControlCall.request;
+import static io.ssyncd.testkit.ControlCall.newRequest;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -70,7 +70,7 @@ public final class StoredDataRecorder {
       JsonNode expected =
           new StoredDataRecorder(testbed)
               .runWorkloadsAndCollectExpectedState(stored.resolve("saved.table"));
-      testbed.saveTo(stored);
+      testbed.moveMemberDataTo(stored);
       Files.writeString(output.resolve("expected.json"), expected.toPrettyString() + "\n");
     }
     String archive = output.resolve("stored.tgz").toString();
@@ -102,7 +102,7 @@ public final class StoredDataRecorder {
     expected.set("datasetTrees", JSON.valueToTree(dataset.expectedTreesBySnapshot()));
     // Run the digest command only as a barrier: it commits a log entry and waits for all members,
     // so every member's Raft log then contains all earlier changes.
-    TestbedRequests.sendExpectingSuccess(leader, request("digest"));
+    TestbedRequests.sendExpectingSuccess(leader, newRequest("digest"));
     JsonNode status = cluster.awaitConvergence();
     expected.set("digest", status.path("digest"));
     expected.set("sessions", status.path("sessions"));

@@ -1,6 +1,6 @@
 package io.ssyncd.testkit.release;
 
-import static io.ssyncd.testkit.ControlCall.request;
+import static io.ssyncd.testkit.ControlCall.newRequest;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -45,21 +45,21 @@ public final class TestbedRequests {
    * them.
    */
   public static List<JsonNode> records(DaemonMember member, String kind) {
-    return sendExpectingSuccess(member, request("show").put("kind", kind).put("reveal", true))
+    return sendExpectingSuccess(member, newRequest("show").put("kind", kind).put("reveal", true))
         .items();
   }
 
   /** Returns the published versions of the testbed's file set, newest first. */
   public static JsonNode fileVersions(DaemonMember member) {
     return sendExpectingSuccess(
-            member, request("files-history").put("set", ReleaseTestbed.FILE_SET))
+            member, newRequest("files-history").put("set", ReleaseTestbed.FILE_SET))
         .result()
         .path("versions");
   }
 
   /** Returns the status of the testbed's dataset, including the list of its snapshots. */
   public static JsonNode datasetStatus(DaemonMember member) {
-    return send(member, request("data-status").put("set", ReleaseTestbed.DATASET))
+    return send(member, newRequest("data-status").put("set", ReleaseTestbed.DATASET))
         .result()
         .path("sets")
         .path(0);

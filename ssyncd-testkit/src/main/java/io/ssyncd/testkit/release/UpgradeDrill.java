@@ -1,6 +1,6 @@
 package io.ssyncd.testkit.release;
 
-import static io.ssyncd.testkit.ControlCall.request;
+import static io.ssyncd.testkit.ControlCall.newRequest;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -247,7 +247,7 @@ public final class UpgradeDrill implements AutoCloseable {
         cluster.await(
             "all members report their digests",
             () ->
-                Optional.of(TestbedRequests.send(leader, request("digest")))
+                Optional.of(TestbedRequests.send(leader, newRequest("digest")))
                     .filter(reply -> reply.exit() != INCOMPLETE));
     assertThat(digests.result().path("result").asText()).as("%s", digests).isEqualTo("equal");
     System.out.printf(

@@ -29,7 +29,7 @@ class DigestTest {
 
   @Tag("long")
   @Test
-  void comparesDigestsAtOneIndexAndReportsUnreachableMembers() throws IOException {
+  void comparesMemberDigestsAndReportsUnreachableMembers() throws IOException {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();

@@ -24,7 +24,7 @@ class MaintenanceTest {
   @TempDir Path dir;
 
   @Test
-  void leaderInMaintenanceModeStaysFollowerUntilMaintenanceEnds() {
+  void leaderStepsDownAndStaysFollowerDuringMaintenance() {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("shop", Farms.ONE_SERVICE).build()) {
       DaemonMember out = cluster.startPounds().start().awaitLeader();

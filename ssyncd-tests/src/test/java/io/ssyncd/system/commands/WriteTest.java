@@ -145,7 +145,7 @@ class WriteTest {
    * is committed.
    */
   @Test
-  void restoringLastKnownSessionsFailsIfRestartedMemberHasNoQuorumOrSnapshot() throws Exception {
+  void restoreFailsWhenRestartedMemberHasNoQuorumOrSnapshot() throws Exception {
     cluster =
         ClusterSpec.inDirectory(dir)
             .disableStandbySync()

@@ -172,17 +172,17 @@ final class DatasetFaults {
   }
 
   private void maintenance(DaemonMember leader) {
-    testbed.retryUntilSuccess(leader, ControlCall.request("maintenance").put("to", "on"));
+    testbed.retryUntilSuccess(leader, ControlCall.newRequest("maintenance").put("to", "on"));
     testbed
         .cluster()
         .await("a new leader", () -> testbed.findServingLeader().filter(on -> on != leader));
-    testbed.retryUntilSuccess(leader, ControlCall.request("maintenance").put("to", "off"));
+    testbed.retryUntilSuccess(leader, ControlCall.newRequest("maintenance").put("to", "off"));
   }
 
   private void stop(DaemonMember leader) {
     if (random.nextBoolean()) {
       history.accept("drain " + leader.name());
-      testbed.retryUntilSuccess(leader, ControlCall.request("drain"));
+      testbed.retryUntilSuccess(leader, ControlCall.newRequest("drain"));
     } else {
       history.accept("SIGTERM to " + leader.name());
       leader.stop();

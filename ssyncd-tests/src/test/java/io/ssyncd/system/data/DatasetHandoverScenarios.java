@@ -62,7 +62,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   void drainingTheLeaderLosesNoDatasetWrites() throws IOException {
     assertHandoverLosesNoWrites(
         old -> {
-          data.retryUntilSuccess(old, ControlCall.request("drain"));
+          data.retryUntilSuccess(old, ControlCall.newRequest("drain"));
           assertThat(old.daemon().awaitExit()).isZero();
         });
   }

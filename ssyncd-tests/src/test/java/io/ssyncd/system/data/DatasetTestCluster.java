@@ -187,7 +187,7 @@ final class DatasetTestCluster implements AutoCloseable {
   }
 
   static ObjectNode datasetRequest(String command) {
-    return ControlCall.request(command).put("set", DatasetTestDisk.SET);
+    return ControlCall.newRequest(command).put("set", DatasetTestDisk.SET);
   }
 
   void transferLeadershipTo(DaemonMember member) {
@@ -213,7 +213,7 @@ final class DatasetTestCluster implements AutoCloseable {
   }
 
   private static ObjectNode switchToMasterRequest() {
-    return ControlCall.request("switch").put("to", "master");
+    return ControlCall.newRequest("switch").put("to", "master");
   }
 
   /**
@@ -221,7 +221,7 @@ final class DatasetTestCluster implements AutoCloseable {
    * the leader.
    */
   void setMaintenanceMode(DaemonMember member, String to) {
-    retryUntilSuccess(member, ControlCall.request("maintenance").put("to", to));
+    retryUntilSuccess(member, ControlCall.newRequest("maintenance").put("to", to));
   }
 
   /** Returns the dataset's section of the member's {@code status} response. */
@@ -363,7 +363,7 @@ final class DatasetTestCluster implements AutoCloseable {
     for (DaemonMember member : balancers()) {
       for (String name : preservedCopyNames(member)) {
         files.addAll(disk(member).preservedCopyContents(name));
-        retryUntilSuccess(member, ControlCall.request("data-drop").put("name", name));
+        retryUntilSuccess(member, ControlCall.newRequest("data-drop").put("name", name));
       }
     }
     return files;

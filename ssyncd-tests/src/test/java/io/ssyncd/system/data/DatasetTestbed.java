@@ -159,7 +159,7 @@ final class DatasetTestbed {
   }
 
   static ObjectNode switchToMasterRequest() {
-    return ControlCall.request("switch").put("to", "master");
+    return ControlCall.newRequest("switch").put("to", "master");
   }
 
   /** Repeats a control request until it succeeds, and returns its result. */

@@ -276,7 +276,8 @@ class RandomDatasetFaultsTest {
     items.forEach(
         (member, names) -> {
           for (String name : names) {
-            testbed.retryUntilSuccess(member, ControlCall.request("data-drop").put("name", name));
+            testbed.retryUntilSuccess(
+                member, ControlCall.newRequest("data-drop").put("name", name));
             assertThat(testbed.copyNames(member))
                 .as("copies on %s", member.name())
                 .doesNotContain(name);

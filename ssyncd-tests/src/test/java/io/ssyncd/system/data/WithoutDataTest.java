@@ -25,7 +25,7 @@ class WithoutDataTest {
   @TempDir Path dir;
 
   @Test
-  void withoutDataSectionNoDatasetClassIsLoadedAndNoDataPortIsOpen() throws IOException {
+  void datasetReplicationStaysOffWhenNotConfigured() throws IOException {
     Path classes = dir.resolve("classes");
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
@@ -34,7 +34,7 @@ class WithoutDataTest {
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "-Xlog:class+load:file=" + classes);
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember member = cluster.start().awaitLeader();
-      assertThat(member.sendRequest(ControlCall.request("reload")).exit()).isZero();
+      assertThat(member.sendRequest(ControlCall.newRequest("reload")).exit()).isZero();
       assertThat(ListeningSockets.of(member.daemon().pid()))
           .containsExactly("tcp " + member.address());
       member.stop();

@@ -129,7 +129,7 @@ class ChangedFarmTest {
      * take over.
      */
     @Test
-    void failoverSkipsBalancerWithRenamedService() throws Exception {
+    void failoverSkipsMemberWhosePoundServiceWasRenamed() throws Exception {
       List<Host> hosts = Host.createLoopbackHosts(3);
       network = hosts.get(0).address().replaceAll("[0-9]+$", "");
       ClusterSpec spec = ClusterSpec.inDirectory(dir).members("lb1", "lb2", "lb3").onHosts(hosts);

@@ -101,7 +101,7 @@ class ServedAloneTest {
       if (holder != null) {
         network.namespaceOf(holder).run("ip", "addr", "del", VIP + "/32", "dev", "lo");
       }
-      network.namespaceOf(to).addAddress(VIP);
+      network.namespaceOf(to).addLoopbackAddress(VIP);
       holder = to;
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -119,7 +119,7 @@ class ShiftedClockTest {
           follower.name() + " warns of lb1's clock", () -> follower.hasWarning("clock-offset"));
     }
     NetworkNamespace kernel = network.namespaceOf(leader);
-    kernel.addAddress(CLIENT);
+    kernel.addLoopbackAddress(CLIENT);
     long before = System.currentTimeMillis();
     kernel.sendPackets(CLIENT, 1);
     long after = System.currentTimeMillis();

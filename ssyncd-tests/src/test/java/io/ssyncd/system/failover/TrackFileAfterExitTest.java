@@ -17,7 +17,7 @@ class TrackFileAfterExitTest {
   @TempDir Path dir;
 
   @Test
-  void trackFileKeepsBlockingVipWhenDaemonExitsEarly() throws IOException {
+  void exitCleanupKeepsTrackFileValueThatBlocksVip() throws IOException {
     Path ready = Files.writeString(dir.resolve("ready"), "-254\n");
 
     VipCluster.runExecStopPostOnTrackFile(ready);

@@ -171,7 +171,7 @@ final class EditOracle {
     List<String> copies = copiesOf(write);
     assertThat(copies).as("copies of [%s], which is in no version", write).isNotEmpty();
     for (DaemonMember member : members) {
-      ControlCall.Reply status = member.sendRequest(ControlCall.request("status"));
+      ControlCall.Reply status = member.sendRequest(ControlCall.newRequest("status"));
       assertThat(warnings(status.result(), "files-displaced"))
           .as("files-displaced on %s, for [%s]", member.name(), write)
           .containsAnyOf(copies.toArray(String[]::new));
@@ -228,7 +228,7 @@ final class EditOracle {
   /** Asserts that {@code status} exits with 0 on every member. */
   void assertHealthy() throws IOException {
     for (DaemonMember member : members) {
-      ControlCall.Reply status = member.sendRequest(ControlCall.request("status"));
+      ControlCall.Reply status = member.sendRequest(ControlCall.newRequest("status"));
       assertThat(status.exit())
           .as("exit code of status on %s, with %s", member.name(), status.result().get("warnings"))
           .isZero();
@@ -257,7 +257,7 @@ final class EditOracle {
   }
 
   static ObjectNode request(String command) {
-    return ControlCall.request(command).put("set", FileSetTestCluster.SET);
+    return ControlCall.newRequest(command).put("set", FileSetTestCluster.SET);
   }
 
   private static JsonNode sendExpectingSuccess(DaemonMember member, ObjectNode request)

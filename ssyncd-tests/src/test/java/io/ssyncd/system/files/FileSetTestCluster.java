@@ -153,7 +153,7 @@ final class FileSetTestCluster implements AutoCloseable {
 
   /** Adds the VIP to the member's network namespace. */
   void assignVip(DaemonMember member) throws IOException, InterruptedException {
-    network.namespaces().get(cluster.members().indexOf(member)).addAddress(VIP);
+    network.namespaces().get(cluster.members().indexOf(member)).addLoopbackAddress(VIP);
   }
 
   /** Bind-mounts a file over the path {@code at}, visible only to the given member. */
@@ -278,7 +278,7 @@ final class FileSetTestCluster implements AutoCloseable {
   static JsonNode status(DaemonMember member) {
     try {
       return member
-          .sendRequest(ControlCall.request("files-status").put("set", SET))
+          .sendRequest(ControlCall.newRequest("files-status").put("set", SET))
           .result()
           .path("sets")
           .path(0);

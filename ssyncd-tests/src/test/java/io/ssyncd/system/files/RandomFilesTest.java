@@ -123,7 +123,7 @@ class RandomFilesTest {
   @Test
   // The overall timeout is generous because each wait in this test has its own timeout.
   @Timeout(value = 1, unit = TimeUnit.DAYS)
-  void lastEditOfEachFileIsReplicatedOrElseKeptLocallyAndReported() throws Exception {
+  void randomFileEditsAreNeverLostSilently() throws Exception {
     log.info("-Dssyncd.seed={} -Dssyncd.rounds={}", SEED, ROUNDS);
     Random random = new Random(SEED);
     List<String> names = sets.cluster.members().stream().map(DaemonMember::name).toList();

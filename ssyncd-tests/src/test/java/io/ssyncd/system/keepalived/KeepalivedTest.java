@@ -92,14 +92,14 @@ class KeepalivedTest {
 
   @Test
   @Tag("long")
-  void strictGateMovesVipOnlyAfterSessionsAreRestored() throws Exception {
+  void vipMovesOnlyAfterSessionRestoreInStrictMode() throws Exception {
     runStrictGateFailovers(1);
   }
 
   @Test
   @Tag("share-7")
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
-  void strictGateMovesVipOnlyAfterSessionsAreRestoredIn20Failovers() throws Exception {
+  void vipWaitsForSessionRestoreIn20StrictModeFailovers() throws Exception {
     runStrictGateFailovers(20);
   }
 

@@ -227,7 +227,7 @@ class VipMovementTest {
 
   @Test
   @Tag("share-7")
-  void standbyWithStrictGateWarnsWhenKeepalivedOrItsLinkIsDown() throws Exception {
+  void strictModeStandbyWarnsWhenKeepalivedOrNetworkIsDown() throws Exception {
     start("strict", true);
     DaemonMember standby = lowestPriorityStandby(awaitStableVipHolder());
     KeepalivedProcess keepalived = balancers.keepalived(standby);

@@ -133,7 +133,7 @@ public final class PairHost implements AutoCloseable {
 
   private Optional<JsonNode> query(String command) {
     try {
-      return Optional.of(ControlCall.send(socket, ControlCall.request(command)).result());
+      return Optional.of(ControlCall.send(socket, ControlCall.newRequest(command)).result());
     } catch (IOException absent) {
       return Optional.empty();
     }

@@ -46,7 +46,7 @@ class RecentEntryRemovalTest {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     for (NetworkNamespace balancer : network.namespaces()) {
-      balancer.addAddress(CLIENT);
+      balancer.addLoopbackAddress(CLIENT);
       addIptablesRule(
           balancer, "-p tcp --dport 8001 -m recent --update --seconds 3600 --name BANNED -j DROP");
       addIptablesRule(balancer, "-p udp --dport 4107 -m recent --set --name OPEN -j DROP");

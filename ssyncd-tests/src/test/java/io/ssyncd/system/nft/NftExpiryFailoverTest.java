@@ -59,7 +59,7 @@ class NftExpiryFailoverTest {
   @TempDir Path dir;
 
   @Test
-  void failoverKeepsTtlOfIdleClientsAndAtLeast90PercentOfTtlOfActiveClients() throws Exception {
+  void failoverRoughlyPreservesRemainingTtlOfClients() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     log.info("seed {}", seed);
     try (BalancerNetwork network = BalancerNetwork.of(3);

@@ -35,7 +35,7 @@ class JavaUpdateTest {
   @TempDir Path dir;
 
   @Test
-  void hooksRunWithoutSystemdVariablesEvenAfterDaemonsJdkIsDeleted() throws IOException {
+  void hooksStillRunAfterDaemonsJdkIsDeleted() throws IOException {
     assumeTrue(NetworkNamespace.isPermitted(), "the check of a file set needs a mount namespace");
     Path jdk = copyJdk();
     Path set = Files.createDirectory(dir.resolve("web"));

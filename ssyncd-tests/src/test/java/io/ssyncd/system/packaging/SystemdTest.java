@@ -22,7 +22,7 @@ class SystemdTest {
   @TempDir Path dir;
 
   @Test
-  void notifiesSystemdOfReadinessWithoutQuorumAndOfLaterStateChanges() throws Exception {
+  void notifiesSystemdOfStartupAndStateChanges() throws Exception {
     String socket = dir.resolve("notify").toString();
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)

@@ -81,7 +81,8 @@ final class SoakMonitor implements AutoCloseable {
   private void poll(DaemonMember member) {
     try {
       JsonNode request =
-          ControlCall.send(member.controlSocket(), ControlCall.request("status"), TIMEOUT).result();
+          ControlCall.send(member.controlSocket(), ControlCall.newRequest("status"), TIMEOUT)
+              .result();
       observe(member.name(), request, System.nanoTime());
     } catch (IOException unreachable) {
       observe(member.name(), null, System.nanoTime());

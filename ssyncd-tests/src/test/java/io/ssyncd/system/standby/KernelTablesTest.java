@@ -88,8 +88,8 @@ class KernelTablesTest {
   @Test
   void entriesAddedByPacketsOrProcWritesReachTheNewLeadersKernel() throws Exception {
     NetworkNamespace kernel = network.namespaceOf(leader);
-    kernel.addAddress("198.51.100.7");
-    kernel.addAddress("2001:db8::7");
+    kernel.addLoopbackAddress("198.51.100.7");
+    kernel.addLoopbackAddress("2001:db8::7");
     kernel.sendPackets("198.51.100.7", 2);
     kernel.sendPackets("2001:db8::7", 1);
     for (int i = 1; i <= MANY; i++) {
@@ -208,7 +208,7 @@ class KernelTablesTest {
   @ValueSource(booleans = {true, false})
   void xtRecentHitCountsDoNotReappearAfterClearCommand(boolean onTheLeader) throws Exception {
     NetworkNamespace kernel = network.namespaceOf(leader);
-    kernel.addAddress("198.51.100.7");
+    kernel.addLoopbackAddress("198.51.100.7");
     kernel.sendPackets("198.51.100.7", 5);
     cluster.awaitRecordCount("recent", "T4", 1);
     DaemonMember follower = cluster.followers().get(0);

@@ -72,7 +72,7 @@ class RecentStandbySyncSystemTest {
   @Test
   void standbySyncAppliesAddsAndDeletesSoPromotionWritesNothing() throws Exception {
     NetworkNamespace kernel = network.namespaceOf(leader);
-    kernel.addAddress("198.51.100.7");
+    kernel.addLoopbackAddress("198.51.100.7");
     kernel.sendPackets("198.51.100.7", 2);
     for (int i = 1; i <= MANY; i++) {
       writeToRecentTable(kernel, "+203.0.113." + i);

@@ -1,6 +1,6 @@
 package io.ssyncd.system.storage;
 
-import static io.ssyncd.testkit.ControlCall.request;
+import static io.ssyncd.testkit.ControlCall.newRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -89,7 +89,8 @@ class ReleasedClusterTest {
     }
     ReleasedDataArchive released = ReleasedDataArchive.unpack(release, dir);
     JsonNode expected = released.expected();
-    try (ReleaseTestbed testbed = ReleaseTestbed.load(dir, released.directory(), WITHOUT_TRAFFIC)) {
+    try (ReleaseTestbed testbed =
+        ReleaseTestbed.createFromSavedState(dir, released.directory(), WITHOUT_TRAFFIC)) {
       DaemonCluster cluster = testbed.cluster().startPounds().start();
       DaemonMember leader = awaitPromotion(cluster);
 
@@ -97,12 +98,12 @@ class ReleasedClusterTest {
       assertWrittenToPoundAndKernel(testbed, leader, expected.required("records"));
       assertDataset(testbed, leader, expected);
       assertFileHistory(testbed, leader, expected);
-      TestbedRequests.sendExpectingSuccess(leader, request("digest"));
+      TestbedRequests.sendExpectingSuccess(leader, newRequest("digest"));
 
       // Clear all records first, because a restore keeps records that were used after the snapshot
       // was saved.
       for (RecordStore store : testbed.recordStores()) {
-        TestbedRequests.sendExpectingSuccess(leader, request("clear").put("kind", store.kind()));
+        TestbedRequests.sendExpectingSuccess(leader, newRequest("clear").put("kind", store.kind()));
       }
       leader
           .runCtl("snapshot", "restore", released.savedTable().toString(), "--yes")
@@ -177,7 +178,7 @@ class ReleasedClusterTest {
         testbed.datasetDirectory(leader).resolve("upgraded"), "written by this build");
     String next =
         TestbedRequests.sendExpectingSuccess(
-                leader, request("data-snapshot").put("set", ReleaseTestbed.DATASET))
+                leader, newRequest("data-snapshot").put("set", ReleaseTestbed.DATASET))
             .result()
             .path("generation")
             .asText();
@@ -206,7 +207,7 @@ class ReleasedClusterTest {
     trees.forEach(
         (number, tree) -> {
           ObjectNode restore =
-              request("files-restore")
+              newRequest("files-restore")
                   .put("set", ReleaseTestbed.FILE_SET)
                   .put("number", Long.valueOf(number));
           JsonNode restored = TestbedRequests.sendExpectingSuccess(leader, restore).result();
@@ -264,7 +265,7 @@ class ReleasedClusterTest {
     List<Host> hosts = new ArrayList<>();
     for (int i = 1; i <= 3; i++) {
       String address = "10.99.0." + i;
-      network.addAddress(address);
+      network.addLoopbackAddress(address);
       hosts.add(new Host(address, List.of("ip", "netns", "exec", network.name())));
       spec.addConfigLine(
           "cluster.members.n%d.address = \"%s:%d\"".formatted(i, address, FIRST_PORT + i - 1));

@@ -29,7 +29,7 @@ public interface OptionalService extends StatusPart, AutoCloseable {
   JsonNode statusJson();
 
   /** Returns the extra time that this service may add to a leadership transfer or a shutdown. */
-  default Duration extraHandoverTime() {
+  default Duration extraTimeForLeadershipTransfer() {
     return Duration.ZERO;
   }
 

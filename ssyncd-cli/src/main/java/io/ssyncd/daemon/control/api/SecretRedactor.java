@@ -151,7 +151,7 @@ public final class SecretRedactor {
    *
    * @param searchTextEqualsKey whether the search text equals the session key
    */
-  public boolean isMatchVisibleToClient(SessionKey key, boolean searchTextEqualsKey) {
+  public boolean checkMatchAndNoteSkippedSecretKey(SessionKey key, boolean searchTextEqualsKey) {
     // If the client may not see this key, set "skipped", which makes the response say that secret
     // keys were not searched. Do so even if the key does not match the search text. Otherwise that
     // notice would reveal that the client had guessed a secret key correctly.

@@ -62,12 +62,14 @@ public final class MaintenanceHandler implements ControlHandler {
   }
 
   private static ObjectNode buildResponseJson(
-      boolean maintenanceOn, @Nullable String successor, @Nullable String forced) {
+      boolean maintenanceOn,
+      @Nullable String successor,
+      @Nullable String refusalReasonOverriddenByForce) {
     return JsonNodeFactory.instance
         .objectNode()
         .put("version", 1)
         .put("outOfService", maintenanceOn)
         .put("successor", successor)
-        .put("forced", forced);
+        .put("forced", refusalReasonOverriddenByForce);
   }
 }

@@ -117,7 +117,7 @@ final class ChangeStream implements TableListener {
   /**
    * Ends the stream to free a control connection for a newer client. May be called from any thread.
    */
-  void evict() {
+  void endStreamToFreeConnectionSlot() {
     evicted = true;
     // The streaming thread may be blocked on the empty queue. Add a dummy entry to wake the thread,
     // so that it ends the stream immediately.
@@ -128,14 +128,14 @@ final class ChangeStream implements TableListener {
    * Sends changes to the {@code ssyncdctl watch} client until the client disconnects or falls too
    * far behind, or until the daemon needs the connection slot for a newer client.
    *
-   * @param index the index of the last log entry applied before the stream starts
+   * @param lastAppliedIndex the index of the last log entry applied before the stream starts
    * @throws IOException if the client has disconnected
    */
-  void sendChangesUntilDisconnected(ControlResponse reply, long index)
+  void sendChangesUntilDisconnected(ControlResponse reply, long lastAppliedIndex)
       throws IOException, InterruptedException {
-    reply.sendItem(JSON.objectNode().put("index", index));
+    reply.sendItem(JSON.objectNode().put("index", lastAppliedIndex));
     reply.flush();
-    long last = index;
+    long last = lastAppliedIndex;
     boolean skipReported = false;
     while (!overrun) {
       QueuedStateChange next = queue.poll(HEARTBEAT_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);

@@ -66,13 +66,13 @@ public final class FindAndHistoryHandlers {
       ObjectNode match = redactor.recordToJson(record);
       RecordHistory history = historyByKey.get(record.key());
       RecordChange origin = history == null ? null : history.origin();
-      putIndexAndTime(match.putObject("since"), origin)
+      putLogIndexAndTimeOfChange(match.putObject("since"), origin)
           .put("certain", origin == null || history == null || history.certain());
       RecordChange latest =
           history == null || history.changes().isEmpty()
               ? null
               : history.changes().get(history.changes().size() - 1);
-      putIndexAndTime(match.putObject("latest"), latest);
+      putLogIndexAndTimeOfChange(match.putObject("latest"), latest);
       matches.add(match);
     }
     reply.sendResult(exitCode(found, redactor), redactor.addSecretsSkippedFlagIfNeeded(document));
@@ -93,7 +93,8 @@ public final class FindAndHistoryHandlers {
    * Adds the log index and time of a change. Both are null if the change is older than the retained
    * Raft log.
    */
-  private static ObjectNode putIndexAndTime(ObjectNode to, @Nullable RecordChange change) {
+  private static ObjectNode putLogIndexAndTimeOfChange(
+      ObjectNode to, @Nullable RecordChange change) {
     return change == null
         ? to.putNull("index").putNull("at")
         : to.put("index", change.index()).put("at", formatTimestamp(change.atMs()));

@@ -64,13 +64,14 @@ public final class PairModeWriteHandler implements ControlHandler {
     }
     boolean useLocalReplica = !writeRequest.lastKnown() && !node.status().quorum();
     WriteReport report =
-        node.write(useLocalReplica ? toLocalReplicaRequest(writeRequest) : writeRequest).get();
+        node.write(useLocalReplica ? copyRequestToReadFromLocalReplica(writeRequest) : writeRequest)
+            .get();
     boolean failed = report.result() == Result.UNAVAILABLE && !report.lastKnown();
     if (failed && !node.status().quorum()) {
-      report = node.write(toLocalReplicaRequest(writeRequest)).get();
+      report = node.write(copyRequestToReadFromLocalReplica(writeRequest)).get();
     }
     return report.result() == Result.NOT_WHILE_INGESTING
-        ? reportSuccessIfPoundHasAllSessions(writeRequest, report)
+        ? overrideRefusalIfPoundHasAllSessions(writeRequest, report)
         : report;
   }
 
@@ -93,7 +94,7 @@ public final class PairModeWriteHandler implements ControlHandler {
             .noneMatch(writeRequest.kinds()::contains);
   }
 
-  private static WriteRequest toLocalReplicaRequest(WriteRequest writeRequest) {
+  private static WriteRequest copyRequestToReadFromLocalReplica(WriteRequest writeRequest) {
     return new WriteRequest(
         writeRequest.kinds(),
         writeRequest.scope(),
@@ -111,7 +112,7 @@ public final class PairModeWriteHandler implements ControlHandler {
         /* force= */ false);
   }
 
-  private WriteReport reportSuccessIfPoundHasAllSessions(
+  private WriteReport overrideRefusalIfPoundHasAllSessions(
       WriteRequest writeRequest, WriteReport refusalReport)
       throws InterruptedException, ExecutionException {
     WriteReport dry = node.write(toDryRunRequestWithoutForce(writeRequest)).get();

@@ -21,19 +21,19 @@ final class RecordDisplayOrder {
   private RecordDisplayOrder() {}
 
   /** Identifies a group of records: one service of a farm, or a whole table or map. */
-  private record ServiceKey(Kind kind, String scope, Fields fields)
-      implements Comparable<ServiceKey> {
-    private static final Comparator<ServiceKey> ORDER =
-        Comparator.comparing(ServiceKey::kind)
-            .thenComparing(ServiceKey::scope)
-            .thenComparing(ServiceKey::fields);
+  private record RecordGroupKey(Kind kind, String scope, Fields fields)
+      implements Comparable<RecordGroupKey> {
+    private static final Comparator<RecordGroupKey> ORDER =
+        Comparator.comparing(RecordGroupKey::kind)
+            .thenComparing(RecordGroupKey::scope)
+            .thenComparing(RecordGroupKey::fields);
 
-    static ServiceKey of(SessionKey key, Fields fields) {
-      return new ServiceKey(key.kind(), key.scopeName(), fields);
+    static RecordGroupKey of(SessionKey key, Fields fields) {
+      return new RecordGroupKey(key.kind(), key.scopeName(), fields);
     }
 
     @Override
-    public int compareTo(ServiceKey other) {
+    public int compareTo(RecordGroupKey other) {
       return ORDER.compare(this, other);
     }
   }
@@ -92,21 +92,21 @@ final class RecordDisplayOrder {
     // Group the records in two passes. This first pass groups them by the service identifier stored
     // in each record. The second pass looks up each identifier in the local proxy configuration,
     // which then costs one lookup per group instead of one per session.
-    Map<ServiceKey, List<SessionRecord>> byStoredService = new HashMap<>();
+    Map<RecordGroupKey, List<SessionRecord>> byStoredService = new HashMap<>();
     for (SessionRecord record : records) {
       SessionKey key = record.key();
       byStoredService
           .computeIfAbsent(
-              ServiceKey.of(key, json.serviceFieldsFromReplicatedState(key)),
+              RecordGroupKey.of(key, json.serviceFieldsFromReplicatedState(key)),
               part -> new ArrayList<>())
           .add(record);
     }
-    SortedMap<ServiceKey, List<SessionRecord>> parts = new TreeMap<>();
+    SortedMap<RecordGroupKey, List<SessionRecord>> parts = new TreeMap<>();
     for (List<SessionRecord> equal : byStoredService.values()) {
       SessionKey first = equal.get(0).key();
       parts
           .computeIfAbsent(
-              ServiceKey.of(first, json.serviceFields(first)), part -> new ArrayList<>())
+              RecordGroupKey.of(first, json.serviceFields(first)), part -> new ArrayList<>())
           .addAll(equal);
     }
     return parts.values();

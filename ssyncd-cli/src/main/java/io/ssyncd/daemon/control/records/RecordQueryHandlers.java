@@ -39,7 +39,7 @@ public final class RecordQueryHandlers {
   private void handleShow(ObjectNode request, ControlResponse reply)
       throws IOException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
-    for (Scope scope : requestedScopeCounts(request).keySet()) {
+    for (Scope scope : countRecordsPerRequestedFarmOrTable(request).keySet()) {
       for (SessionRecord session :
           RecordDisplayOrder.sortForDisplay(node.table().records(scope), redactor)) {
         reply.sendItem(redactor.recordToJson(session));
@@ -49,14 +49,14 @@ public final class RecordQueryHandlers {
   }
 
   private void handleCount(ObjectNode request, ControlResponse reply) throws IOException {
-    for (Map.Entry<Scope, Integer> each : requestedScopeCounts(request).entrySet()) {
+    for (Map.Entry<Scope, Integer> each : countRecordsPerRequestedFarmOrTable(request).entrySet()) {
       reply.sendItem(countJson(each.getKey(), each.getValue()));
     }
     reply.sendResult(ExitCode.OK, JSON.objectNode());
   }
 
   /** Returns the record count of each farm, table or map that the request selects. */
-  private SortedMap<Scope, Integer> requestedScopeCounts(ObjectNode request) {
+  private SortedMap<Scope, Integer> countRecordsPerRequestedFarmOrTable(ObjectNode request) {
     ConfiguredRecordKinds kinds = new ConfiguredRecordKinds(node.kinds());
     Kind kind = kinds.parseKind(request);
     Scope only = kinds.parseScope(request);
@@ -82,12 +82,13 @@ public final class RecordQueryHandlers {
    * uses.
    */
   static List<ObjectNode> countsByService(
-      Map<SessionRecord, Integer> groups, RecordJsonConverter json) {
+      Map<SessionRecord, Integer> sessionCountsBySampleSession, RecordJsonConverter json) {
     List<ObjectNode> services = new ArrayList<>();
-    for (List<SessionRecord> part : RecordDisplayOrder.groupByService(groups.keySet(), json)) {
+    for (List<SessionRecord> part :
+        RecordDisplayOrder.groupByService(sessionCountsBySampleSession.keySet(), json)) {
       services.add(
           RecordJsonConverter.putFields(json.serviceFields(part.get(0).key()), JSON.objectNode())
-              .put("count", part.stream().mapToInt(groups::get).sum()));
+              .put("count", part.stream().mapToInt(sessionCountsBySampleSession::get).sum()));
     }
     return services;
   }

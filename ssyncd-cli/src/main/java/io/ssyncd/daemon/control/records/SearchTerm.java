@@ -49,7 +49,7 @@ final class SearchTerm {
     this.latin1 = decodeEscapes(text, StandardCharsets.ISO_8859_1);
     Matcher named = NAME.matcher(text);
     this.name = named.matches() ? named.group(1) : null;
-    this.aliasOnly = isHiddenKeyAlias(text);
+    this.aliasOnly = isAliasOfSecretSessionKey(text);
     this.address = normalizeIpAddress(text);
   }
 
@@ -70,7 +70,7 @@ final class SearchTerm {
   /**
    * Returns whether the text has the form of a {@code hidden-...} alias of a secret session key.
    */
-  static boolean isHiddenKeyAlias(String text) {
+  static boolean isAliasOfSecretSessionKey(String text) {
     return text.startsWith(ALIAS_PREFIX) && NAME.matcher(text).matches();
   }
 
@@ -109,7 +109,9 @@ final class SearchTerm {
     boolean equal = text.equals(utf8) || text.equals(latin1);
     // A search for an IP address needs no permission to see secret session keys. Secret keys are
     // Base64 credentials, so an IP address can never match one.
-    return address != null ? equal : !aliasOnly && redactor.isMatchVisibleToClient(key, equal);
+    return address != null
+        ? equal
+        : !aliasOnly && redactor.checkMatchAndNoteSkippedSecretKey(key, equal);
   }
 
   /**

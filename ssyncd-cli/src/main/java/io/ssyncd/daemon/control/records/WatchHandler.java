@@ -28,7 +28,7 @@ public final class WatchHandler implements ControlHandler {
             ChangeFilter.fromRequest(request, redactor),
             redactor,
             key -> node.known().other(key, node.table()) != null);
-    reply.markAsEvictableStream(watch::evict);
+    reply.markAsEvictableStream(watch::endStreamToFreeConnectionSlot);
     node.onApplied(watch);
     try {
       watch.sendChangesUntilDisconnected(reply, node.table().appliedIndex());

@@ -23,7 +23,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One control socket connection, which reads a request and writes the response lines. Confined to
- * one thread, except for {@link #hasTimedOut}, {@link #evict} and {@link #close}.
+ * one thread, except for {@link #hasTimedOut}, {@link #endStreamToFreeConnectionSlot} and {@link
+ * #close}.
  */
 public final class ControlConnection implements ControlResponse, AutoCloseable {
   /** The number of buffered response bytes at which the buffer is sent to the client. */
@@ -77,7 +78,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
    */
   Optional<byte[]> readRequest(int limit) throws IOException {
     ByteBuffer buffer = ByteBuffer.allocate(limit);
-    startStallTimer();
+    startTimingWaitForClient();
     try {
       while (buffer.hasRemaining()) {
         int before = buffer.position();
@@ -94,7 +95,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
         }
       }
     } finally {
-      stopStallTimer();
+      stopTimingWaitForClient();
       readingRequest = false;
     }
     sendError(ExitCode.USAGE, "the request exceeds the limit of " + limit + " bytes");
@@ -136,7 +137,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
    * Ends this connection's streamed response to make room for a newer client. The response must
    * have been marked with {@link #markAsEvictableStream}.
    */
-  void evict() {
+  void endStreamToFreeConnectionSlot() {
     evicted = true;
     Objects.requireNonNull(evictionCallback).run();
   }
@@ -172,11 +173,11 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
         bytesAfterRequest.get(to, offset, part);
         return part;
       }
-      startStallTimer();
+      startTimingWaitForClient();
       try {
         return channel.read(ByteBuffer.wrap(to, offset, length));
       } finally {
-        stopStallTimer();
+        stopTimingWaitForClient();
       }
     }
   }
@@ -215,21 +216,21 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
     pending.reset();
     try {
       while (out.hasRemaining()) {
-        startStallTimer();
+        startTimingWaitForClient();
         channel.write(out);
       }
     } finally {
-      stopStallTimer();
+      stopTimingWaitForClient();
     }
   }
 
-  private void startStallTimer() {
+  private void startTimingWaitForClient() {
     // Set the lowest bit so that the timestamp is never 0. The value 0 is reserved for "not waiting
     // for the client".
     waitingSince = System.nanoTime() | 1;
   }
 
-  private void stopStallTimer() {
+  private void stopTimingWaitForClient() {
     waitingSince = 0;
   }
 

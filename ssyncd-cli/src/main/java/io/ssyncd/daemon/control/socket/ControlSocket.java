@@ -177,7 +177,7 @@ public final class ControlSocket implements AutoCloseable {
     }
   }
 
-  private void serve(ControlConnection connection, boolean withinLimit) {
+  private void serve(ControlConnection connection, boolean wasWithinConnectionLimitAtAccept) {
     try (connection) {
       // Read the request even if it will be refused, because closing with unread input could reset
       // the connection and lose the response.
@@ -187,7 +187,7 @@ public final class ControlSocket implements AutoCloseable {
       }
       // Refuse the client only if the connection limit was exceeded at accept time, is still
       // exceeded now, and no long-running stream can be closed to free a slot.
-      if (!withinLimit && !isWithinConnectionLimit() && !evictOldestStream()) {
+      if (!wasWithinConnectionLimitAtAccept && !isWithinConnectionLimit() && !evictOldestStream()) {
         connection.sendError(
             ExitCode.TRY_AGAIN,
             "the daemon has reached its limit of "
@@ -247,7 +247,7 @@ public final class ControlSocket implements AutoCloseable {
     synchronized (open) {
       Optional<ControlConnection> oldest =
           open.stream().filter(ControlConnection::isEvictable).findFirst();
-      oldest.ifPresent(ControlConnection::evict);
+      oldest.ifPresent(ControlConnection::endStreamToFreeConnectionSlot);
       return oldest.isPresent();
     }
   }

@@ -41,15 +41,15 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
     this.requests = requests;
     this.mainSocket = new ControlSocket(mainSocketPath, control.mode(), control.group(), requests);
     try {
-      openOrRemoveRoleSocket(ControlAccessRole.VIEWERS, control.viewers());
-      openOrRemoveRoleSocket(ControlAccessRole.SECRETS, control.secrets());
+      openSocketForGroupOrRemoveStaleFile(ControlAccessRole.VIEWERS, control.viewers());
+      openSocketForGroupOrRemoveStaleFile(ControlAccessRole.SECRETS, control.secrets());
     } catch (IOException e) {
       close();
       throw e;
     }
   }
 
-  private void openOrRemoveRoleSocket(ControlAccessRole role, Optional<String> group)
+  private void openSocketForGroupOrRemoveStaleFile(ControlAccessRole role, Optional<String> group)
       throws IOException {
     if (group.isPresent()) {
       roleSockets.put(role, new ControlSocket(role, mainSocketPath, group.get(), requests));

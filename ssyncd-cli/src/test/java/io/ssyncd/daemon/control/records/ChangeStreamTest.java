@@ -82,7 +82,7 @@ public class ChangeStreamTest {
   }
 
   @Test
-  void omitsDeleteWhenSessionStillExistsUnderAnotherKey() {
+  void doesNotStreamDeletionOfSessionThatStillExists() {
     ChangeStream labels =
         new ChangeStream(ChangeFilter.ALL, FakeLocalRecordView.redactor(key -> false), KEY::equals);
     HttpKey other = new HttpKey("f1", 1, 2, Bytes.utf8("other"));

@@ -28,14 +28,14 @@ class PurgeHandlerTest {
           NOW_MS - 20_000);
 
   @Test
-  void keyFilterMatchesSessionKeyOrItsHashedName() {
+  void keyFilterAcceptsPlainOrHashedSessionKey() {
     assertMatches(request().put("key", "abc"), true, false, false);
     assertMatches(request().put("key", KeyName.of(KEY.key())), true, false, false);
     assertMatches(request().put("key", "ab"), false, false, false);
   }
 
   @Test
-  void reportsNoSkippedSecretSessionsWhenFilteringByAgeOrAnotherFarm() {
+  void ageAndFarmFiltersDoNotWarnAboutSecretSessionKeys() {
     for (ObjectNode request :
         new ObjectNode[] {
           request().put("olderThanSeconds", 0), request().put("key", "abc").put("scope", "f3")

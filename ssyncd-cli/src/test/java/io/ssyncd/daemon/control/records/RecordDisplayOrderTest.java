@@ -41,7 +41,7 @@ class RecordDisplayOrderTest {
   }
 
   @Test
-  void countsSessionsPerServiceWhetherServiceIsIdentifiedByLabelOrIndex() {
+  void countsSessionsPerPoundService() {
     Map<SessionRecord, Integer> all =
         Map.of(
             session(UNKNOWN_SERVICE, "a", 0), 1,

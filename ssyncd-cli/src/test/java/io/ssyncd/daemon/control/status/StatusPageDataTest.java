@@ -99,7 +99,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void staysHealthyWhenDivergedDatasetCopyIsKept() {
+  void keptCopyOfDivergedDatasetDoesNotDegradeHealth() {
     assertThat(
             StatusJson.exitCode(status(new TreeMap<>(), new Warning("data-aside", "www.lost-3"))))
         .isEqualTo(ExitCode.OK);
@@ -171,7 +171,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void addsVipFlagLastContactVersionAndUptimeToEachMember() {
+  void memberDetailsShowVipLastContactVersionAndUptime() {
     ObjectNode overview = StatusPageData.toPublicJson(status(new TreeMap<>()));
 
     StatusPageData.addMemberDetails(

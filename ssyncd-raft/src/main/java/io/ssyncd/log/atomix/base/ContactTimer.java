@@ -37,7 +37,7 @@ public final class ContactTimer {
    * @param hadContact whether there was recent contact, which restarts the timer
    * @return whether the time without contact exceeds the timeout
    */
-  public boolean recordContactAndCheckTimeout(boolean hadContact, long nowNanos) {
+  public boolean updateAndCheckIfTimedOut(boolean hadContact, long nowNanos) {
     if (hadContact || nowNanos - lastCheckNanos > maxCheckGapNanos) {
       startNanos = nowNanos;
     }

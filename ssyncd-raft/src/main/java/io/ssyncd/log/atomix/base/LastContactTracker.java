@@ -52,19 +52,19 @@ public final class LastContactTracker {
   /**
    * Records the commit index that the leader of a term has reported.
    *
-   * @param entryOfTermIsCommitted whether that leader is known to have already committed an entry
+   * @param leaderCommittedInOwnTerm whether that leader is known to have already committed an entry
    *     in its own term. If true, even the first report of the term counts as commit progress, so a
    *     reconnected member need not wait for another commit before it reports a quorum
    */
-  public synchronized void recordCommit(
-      long leaderTerm, long index, boolean entryOfTermIsCommitted) {
+  public synchronized void recordLeaderCommitIndex(
+      long leaderTerm, long index, boolean leaderCommittedInOwnTerm) {
     boolean isNewTerm = leaderTerm > term;
     if (!isNewTerm && (leaderTerm < term || index <= commitIndex)) {
       return;
     }
     term = leaderTerm;
     commitIndex = index;
-    hasCommittedInTerm = !isNewTerm || entryOfTermIsCommitted;
+    hasCommittedInTerm = !isNewTerm || leaderCommittedInOwnTerm;
     lastCommitNanos = nanoTime.getAsLong();
   }
 
@@ -74,7 +74,7 @@ public final class LastContactTracker {
    * later increase counts.
    */
   public void recordOwnCommitAsLeader(long leaderTerm, long index) {
-    recordCommit(leaderTerm, index, /* entryOfTermIsCommitted= */ false);
+    recordLeaderCommitIndex(leaderTerm, index, /* leaderCommittedInOwnTerm= */ false);
   }
 
   /**

@@ -83,7 +83,7 @@ final class BoundedKryoInput extends Input {
     return kryo;
   }
 
-  private void checkAndCountDeclaredLength(long elements) {
+  private void deductFromLengthBudgetOrThrow(long elements) {
     remainingBudget = Math.min(remainingBudget, limit - position);
     if (elements < 0 || elements > remainingBudget) {
       throw new KryoException(
@@ -97,11 +97,11 @@ final class BoundedKryoInput extends Input {
   }
 
   /** Validates the length prefix at the current position without consuming it. */
-  private void checkNextLength(boolean fourByteLength) {
+  private void validateNextLengthPrefix(boolean fourByteLength) {
     int start = position;
     int length = fourByteLength ? readInt() : readVarInt(true);
     // Kryo encodes an array's length as the element count plus one, and uses 0 for null.
-    checkAndCountDeclaredLength(length == 0 ? 0 : length - 1L);
+    deductFromLengthBudgetOrThrow(length == 0 ? 0 : length - 1L);
     position = start;
   }
 
@@ -114,7 +114,7 @@ final class BoundedKryoInput extends Input {
       // Validate the string's declared length, rounded down. Kryo stores the character count plus
       // one, with the low six bits in the first byte and the higher bits in the varint that is read
       // here.
-      checkAndCountDeclaredLength(((long) readVarInt(true) << 6) - 1);
+      deductFromLengthBudgetOrThrow(((long) readVarInt(true) << 6) - 1);
       position = start;
     }
     return super.readString();
@@ -133,7 +133,7 @@ final class BoundedKryoInput extends Input {
 
     @Override
     public T read(Kryo kryo, Input input, Class<T> type) {
-      ((BoundedKryoInput) input).checkNextLength(fourByteLength);
+      ((BoundedKryoInput) input).validateNextLengthPrefix(fourByteLength);
       return serializer.read(kryo, input, type);
     }
 

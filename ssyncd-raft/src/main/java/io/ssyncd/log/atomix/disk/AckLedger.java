@@ -62,7 +62,7 @@ public final class AckLedger implements AutoCloseable {
   }
 
   /** Returns whether the log was synced to disk up to the acknowledged index. */
-  public synchronized boolean isDurable() {
+  public synchronized boolean isLogSyncedToAcknowledgedIndex() {
     return durable;
   }
 

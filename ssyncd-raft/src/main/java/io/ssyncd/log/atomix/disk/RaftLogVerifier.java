@@ -94,7 +94,7 @@ public final class RaftLogVerifier {
             acks.index(),
             acks.term(),
             scan.damage() == null ? "" : " (" + scan.damage() + ")");
-    if (acks.isDurable()) {
+    if (acks.isLogSyncedToAcknowledgedIndex()) {
       throw new LogRefusedException(
           problem
               + ". The disk has lost data that other members rely on, so check the disk first. "

@@ -52,7 +52,7 @@ public final class SegmentPreallocator implements AutoCloseable {
   private long zeroedTo;
 
   /**
-   * Creates an instance that is usable only after {@link #locateEndAndZeroTail}.
+   * Creates an instance that is usable only after {@link #zeroStaleBytesAfterLogEnd}.
    *
    * @param prefix the prefix of the segment file names, which have the form {@code
    *     prefix-NUMBER.log}
@@ -71,7 +71,7 @@ public final class SegmentPreallocator implements AutoCloseable {
    * @return whether there were stale bytes, in which case the caller must sync before the next
    *     append
    */
-  public boolean locateEndAndZeroTail() throws IOException {
+  public boolean zeroStaleBytesAfterLogEnd() throws IOException {
     Map.Entry<Long, Path> newest = SegmentFiles.findNewestSegment(directory, prefix);
     SegmentFile found = SegmentFile.read(newest.getValue(), newest.getKey(), maxEntryBytes);
     openSegment(newest.getKey(), newest.getValue(), found.endOffset());
@@ -172,7 +172,7 @@ public final class SegmentPreallocator implements AutoCloseable {
   }
 
   /** Returns the byte offset of the next entry in the newest segment. */
-  long position() {
+  long nextEntryOffset() {
     return position;
   }
 

@@ -142,17 +142,17 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
   public CompletableFuture<PollResponse> poll(MemberId member, PollRequest request) {
     return requireElectionEligibility().mayStandForElection()
         ? super.poll(member, request)
-        : newRequestBlockedFailure();
+        : failBecauseRequestIsBlocked();
   }
 
   @Override
   public CompletableFuture<VoteResponse> vote(MemberId member, VoteRequest request) {
     return requireElectionEligibility().mayStandForElection()
         ? super.vote(member, request)
-        : newRequestBlockedFailure();
+        : failBecauseRequestIsBlocked();
   }
 
-  private static <T> CompletableFuture<T> newRequestBlockedFailure() {
+  private static <T> CompletableFuture<T> failBecauseRequestIsBlocked() {
     return CompletableFuture.failedFuture(
         new IllegalStateException(
             "ssyncd blocked a Raft request for one of three reasons: the request has an outdated"
@@ -202,7 +202,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
     if (requireElectionEligibility().gapGuard().hasGapBefore(request)) {
       return handler
           .apply(LogGapGuard.toEmptyHeartbeat(request))
-          .thenApply(LogGapGuard::toEmptyLogRejection);
+          .thenApply(LogGapGuard::toRejectionReportingEmptyLog);
     }
     int entriesToSkip =
         requireElectionEligibility().prefixGuard().countEntriesBeforeLogStart(request);
@@ -242,7 +242,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                                             requireElectionEligibility()
                                                 .reconcileAndPersistConfiguration(
                                                     request, raftResponse))
-                                : newRequestBlockedFailure())));
+                                : failBecauseRequestIsBlocked())));
   }
 
   @Override
@@ -263,7 +263,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
       PollRequest request, Function<PollRequest, CompletableFuture<PollResponse>> handler) {
     return requireElectionEligibility()
         .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
-        .thenCompose(allowed -> allowed ? handler.apply(request) : newRequestBlockedFailure());
+        .thenCompose(allowed -> allowed ? handler.apply(request) : failBecauseRequestIsBlocked());
   }
 
   @Override
@@ -274,7 +274,8 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                 requireElectionEligibility()
                     .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
                     .thenCompose(
-                        allowed -> allowed ? handler.apply(request) : newRequestBlockedFailure())));
+                        allowed ->
+                            allowed ? handler.apply(request) : failBecauseRequestIsBlocked())));
   }
 
   @Override
@@ -303,7 +304,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
       boolean committedInTerm =
           request.prevLogTerm() == request.term()
               && request.prevLogIndex() <= request.commitIndex();
-      lastContact.recordCommit(request.term(), request.commitIndex(), committedInTerm);
+      lastContact.recordLeaderCommitIndex(request.term(), request.commitIndex(), committedInTerm);
     }
     return syncer.whenSynced().thenApply(synced -> raftResponse);
   }
@@ -318,7 +319,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                     .stepDownUnlessLeaderTermIsStale(request.term())
                     .thenCompose(
                         termAccepted ->
-                            termAccepted ? handler.apply(request) : newRequestBlockedFailure())
+                            termAccepted ? handler.apply(request) : failBecauseRequestIsBlocked())
                     .whenComplete(
                         (raftResponse, error) -> {
                           if (error == null && isOk(raftResponse)) {

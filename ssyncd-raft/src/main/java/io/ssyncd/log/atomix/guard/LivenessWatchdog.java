@@ -68,7 +68,7 @@ public final class LivenessWatchdog {
     }
     boolean hasContactOrIsNotFollower = role != RaftServer.Role.FOLLOWER || hasLeaderContact();
     long now = System.nanoTime();
-    if (contactTimer.recordContactAndCheckTimeout(hasContactOrIsNotFollower, now)
+    if (contactTimer.updateAndCheckIfTimedOut(hasContactOrIsNotFollower, now)
         && isAtomixStillCatchingUpAfterRestart()
         && mayStand.getAsBoolean()) {
       contactTimer.restart(now);

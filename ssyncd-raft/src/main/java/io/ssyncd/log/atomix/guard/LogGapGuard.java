@@ -51,7 +51,7 @@ final class LogGapGuard {
    * Converts a successful append response into a rejection that reports an empty log. A failed
    * response is returned unchanged.
    */
-  static AppendResponse toEmptyLogRejection(AppendResponse response) {
+  static AppendResponse toRejectionReportingEmptyLog(AppendResponse response) {
     return response.succeeded()
         ? AppendResponse.builder()
             .withStatus(response.status())

@@ -198,7 +198,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       sendRejectionAndClose(context, refusal);
       return;
     }
-    Channel older = connectionLimiter.onHandshakeCompleted(context.channel(), hello.from());
+    Channel older =
+        connectionLimiter.admitAndReturnConnectionToClose(context.channel(), hello.from());
     if (older != null) {
       counters.tooManyConnections.increment();
       Channels.close(older);

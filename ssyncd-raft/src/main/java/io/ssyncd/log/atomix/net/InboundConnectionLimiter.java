@@ -48,19 +48,19 @@ final class InboundConnectionLimiter {
 
   /** Registers a newly accepted connection, and evicts another one if the limit is reached. */
   void onAccepted(Channel channel) {
-    closeEvicted(addAndEvictIfFull(channel, silent));
+    closeEvicted(addAndReturnEvictedConnection(channel, silent));
   }
 
   /** Moves a connection to the handshake stage when its first bytes arrive. */
   void onFirstBytes(Channel channel) {
-    closeEvicted(moveToHandshaking(channel));
+    closeEvicted(markHandshakingAndReturnEvicted(channel));
   }
 
-  private synchronized @Nullable Channel moveToHandshaking(Channel channel) {
-    return silent.remove(channel) ? addAndEvictIfFull(channel, handshaking) : null;
+  private synchronized @Nullable Channel markHandshakingAndReturnEvicted(Channel channel) {
+    return silent.remove(channel) ? addAndReturnEvictedConnection(channel, handshaking) : null;
   }
 
-  private synchronized @Nullable Channel addAndEvictIfFull(
+  private synchronized @Nullable Channel addAndReturnEvictedConnection(
       Channel channel, List<Channel> connectionsInSameStage) {
     Channel evicted = null;
     if (connectionsInSameStage.size() == MAX_UNAUTHENTICATED_PER_STAGE) {
@@ -109,7 +109,7 @@ final class InboundConnectionLimiter {
    * Assigns a connection to a member after its handshake. Returns the connection that the caller
    * must close to respect the limits, or null.
    */
-  synchronized @Nullable Channel onHandshakeCompleted(Channel channel, String member) {
+  synchronized @Nullable Channel admitAndReturnConnectionToClose(Channel channel, String member) {
     if (!handshaking.remove(channel)) {
       return channel;
     }

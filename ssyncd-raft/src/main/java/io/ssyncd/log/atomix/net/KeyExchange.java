@@ -76,15 +76,15 @@ final class KeyExchange {
     }
   }
 
-  private static byte[] readFinalField(ByteBuf in, int length) {
-    if (in.readableBytes() != length) {
+  private static byte[] readExactlyRemainingBytes(ByteBuf in, int expectedLength) {
+    if (in.readableBytes() != expectedLength) {
       throw new IllegalArgumentException(
           "the shared-key handshake ends with "
               + in.readableBytes()
               + " bytes instead of "
-              + length);
+              + expectedLength);
     }
-    byte[] bytes = new byte[length];
+    byte[] bytes = new byte[expectedLength];
     in.readBytes(bytes);
     return bytes;
   }
@@ -131,7 +131,7 @@ final class KeyExchange {
       byte[] nonce = peerNonce;
       if (nonce == null) {
         requireMessageType(in, NONCE);
-        byte[] receivedNonce = readFinalField(in, NONCE_BYTES);
+        byte[] receivedNonce = readExactlyRemainingBytes(in, NONCE_BYTES);
         peerNonce = receivedNonce;
         return encodeMessage(
             allocator,
@@ -139,7 +139,7 @@ final class KeyExchange {
             computeSharedKeyProof(key, CLIENT_PROOF_LABEL, hello, ownNonce, receivedNonce));
       }
       requireMessageType(in, PROOF);
-      byte[] receivedProof = readFinalField(in, SharedKey.PROOF_BYTES);
+      byte[] receivedProof = readExactlyRemainingBytes(in, SharedKey.PROOF_BYTES);
       peerAuthenticated =
           MessageDigest.isEqual(
               receivedProof,
@@ -173,7 +173,7 @@ final class KeyExchange {
               HandshakeRequest.readText(in),
               HandshakeRequest.readText(in),
               HandshakeRequest.readText(in));
-      this.peerNonce = readFinalField(in, NONCE_BYTES);
+      this.peerNonce = readExactlyRemainingBytes(in, NONCE_BYTES);
     }
 
     HandshakeRequest clientHandshakeRequest() {
@@ -187,7 +187,7 @@ final class KeyExchange {
     /** Returns whether the message contains a valid proof that the client has the shared key. */
     boolean verifyProof(ByteBuf in) {
       requireMessageType(in, PROOF);
-      byte[] receivedProof = readFinalField(in, SharedKey.PROOF_BYTES);
+      byte[] receivedProof = readExactlyRemainingBytes(in, SharedKey.PROOF_BYTES);
       return MessageDigest.isEqual(
           receivedProof,
           computeSharedKeyProof(key, CLIENT_PROOF_LABEL, hello, peerNonce, ownNonce));

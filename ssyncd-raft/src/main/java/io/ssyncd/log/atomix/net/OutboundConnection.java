@@ -259,7 +259,7 @@ final class OutboundConnection {
         request -> new ConnectException("no connection to " + peerName + ": " + reason));
   }
 
-  private void activateChannel(Channel newChannel) {
+  private void switchToNewChannel(Channel newChannel) {
     boolean drop;
     Channel previousChannel = null;
     synchronized (lock) {
@@ -336,7 +336,7 @@ final class OutboundConnection {
    */
   void checkTimeouts() {
     long now = System.nanoTime();
-    boolean unresponsive = pending.failOverdue(now, lastContactNanos);
+    boolean unresponsive = pending.failOverdueAndDetectDeadConnection(now, lastContactNanos);
     Channel dead = null;
     synchronized (lock) {
       if (unresponsive && ready) {
@@ -445,7 +445,7 @@ final class OutboundConnection {
                   0,
                   4))
           .addLast("answers", new ResponseHandler());
-      OutboundConnection.this.activateChannel(newChannel);
+      OutboundConnection.this.switchToNewChannel(newChannel);
     }
 
     @Override

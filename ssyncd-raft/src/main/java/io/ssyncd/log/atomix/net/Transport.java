@@ -197,7 +197,7 @@ public final class Transport {
    * null if no peer's latest handshake response was such a rejection.
    */
   public @Nullable String notAMemberRejectionMessage() {
-    return rejections.describeOnePeerRejection();
+    return rejections.describeAnyRejectionByPeer();
   }
 
   /** Returns why there is no connection to the member, or null if it is connected or unknown. */

@@ -67,7 +67,7 @@ public final class RaftPeer {
    * arrive.
    */
   synchronized boolean isOnlyInboundDirectionBlocked() {
-    return responses.worksWhileOppositeDirectionFails(requests, System.nanoTime());
+    return responses.isOnlyWorkingDirection(requests, System.nanoTime());
   }
 
   /**
@@ -75,7 +75,7 @@ public final class RaftPeer {
    * probes.
    */
   public synchronized boolean isOnlyOutboundDirectionBlocked() {
-    return requests.worksWhileOppositeDirectionFails(responses, System.nanoTime());
+    return requests.isOnlyWorkingDirection(responses, System.nanoTime());
   }
 
   /**

@@ -42,7 +42,7 @@ public final class LostLogGuard {
    * then, the member does not stand for election, and votes only for candidates whose logs reach
    * that entry.
    */
-  public void requireCatchUpTo(LastEntry target) {
+  public void persistCatchUpTarget(LastEntry target) {
     file.write(target.encode());
     catchUpTarget = target;
   }

@@ -54,24 +54,28 @@ public final class ClusterJoiner {
   /**
    * Joins an existing cluster or forms a new one, as {@code ClusterBootstrap} decided.
    *
-   * @param voters the existing Raft configuration, or null to form a new cluster from the
-   *     configured members
+   * @param existingConfiguration the existing Raft configuration, or null to form a new cluster
+   *     from the configured members
    * @param catchUpTarget the log position that this member must reach before it votes normally
    * @param term the highest known term
    */
-  public void join(
-      ClusterInfo.@Nullable RaftConfiguration voters, LastEntry catchUpTarget, long term) {
+  public void joinOrFormCluster(
+      ClusterInfo.@Nullable RaftConfiguration existingConfiguration,
+      LastEntry catchUpTarget,
+      long term) {
     thread.execute(
         () -> {
           if (hasJoined()) {
             return;
           }
           if (!catchUpTarget.equals(LastEntry.EMPTY)) {
-            lostLog.requireCatchUpTo(catchUpTarget);
+            lostLog.persistCatchUpTarget(catchUpTarget);
           }
           context.setTerm(term);
           configurations.adoptConfiguration(
-              voters == null ? configurations.initialConfiguration() : voters.toConfiguration());
+              existingConfiguration == null
+                  ? configurations.initialConfiguration()
+                  : existingConfiguration.toConfiguration());
           context.transition(context.getCluster().getMember().getType());
           onJoined.run();
         });

@@ -106,11 +106,11 @@ public final class LeadershipTakeover {
         .getProtocol()
         .transfer(leader.memberId(), TransferRequest.builder().withMember(self).build())
         .thenComposeAsync(
-            response -> standForElection(leader, response, deadlineNanos),
+            response -> startElectionIfLeaderSteppedDown(leader, response, deadlineNanos),
             context.getThreadContext());
   }
 
-  private CompletableFuture<Void> standForElection(
+  private CompletableFuture<Void> startElectionIfLeaderSteppedDown(
       RaftMember previousLeader, TransferResponse response, long deadlineNanos) {
     if (response.status() != RaftResponse.Status.OK) {
       return failWithLogUnavailable(

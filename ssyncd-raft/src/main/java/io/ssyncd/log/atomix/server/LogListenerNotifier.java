@@ -26,15 +26,15 @@ public final class LogListenerNotifier {
    * Notifies the listener if the role, leader or term differs from the previous call. May be called
    * from any thread.
    */
-  public void onViewChanged(RaftRoleLeaderAndTerm current) {
-    execute(() -> notifyChanges(current));
+  public void onRoleLeaderOrTermChanged(RaftRoleLeaderAndTerm current) {
+    execute(() -> notifyIfRoleOrLeaderChanged(current));
   }
 
   public void notifyHalted(String reason) {
     execute(() -> listener.halted(reason));
   }
 
-  private void notifyChanges(RaftRoleLeaderAndTerm current) {
+  private void notifyIfRoleOrLeaderChanged(RaftRoleLeaderAndTerm current) {
     RaftRoleLeaderAndTerm before = lastNotified;
     lastNotified = current;
     boolean isLeader = current.role() == Role.LEADER;

@@ -109,7 +109,7 @@ public final class RaftConfigurationReconciler {
    * Returns whether this member is the leader and has applied all entries committed in earlier
    * terms.
    */
-  boolean isLeaderWithEarlierTermsApplied() {
+  boolean isLeaderAndHasAppliedEarlierTerms() {
     return context.getRole() == RaftServer.Role.LEADER && readyTerm == context.getTerm();
   }
 

@@ -31,7 +31,7 @@ public final class RaftStateReader {
   }
 
   /** Returns the current role, leader and term. Must be called on the Raft thread. */
-  public RaftRoleLeaderAndTerm readView() {
+  public RaftRoleLeaderAndTerm readRoleLeaderAndTerm() {
     RaftMember leader = context.getLeader();
     String name = leader == null ? null : leader.memberId().id();
     return new RaftRoleLeaderAndTerm(

@@ -9,15 +9,16 @@ import org.jspecify.annotations.Nullable;
  * acknowledged. A truncation waits for a running sync, so that the recorded index never exceeds the
  * end of the log.
  */
-public final class AckRecordingDisk implements LogSyncer.Disk {
-  private final LogSyncer.@Nullable Disk disk;
+public final class AckRecordingDisk implements LogSyncer.FsyncTarget {
+  private final LogSyncer.@Nullable FsyncTarget disk;
   private final LogEndTracker logEnd;
   private final AckLedger acks;
 
   /**
    * @param disk syncs the log segments, or null if fsync is disabled
    */
-  public AckRecordingDisk(LogSyncer.@Nullable Disk disk, LogEndTracker logEnd, AckLedger acks) {
+  public AckRecordingDisk(
+      LogSyncer.@Nullable FsyncTarget disk, LogEndTracker logEnd, AckLedger acks) {
     this.disk = disk;
     this.logEnd = logEnd;
     this.acks = acks;
@@ -46,7 +47,7 @@ public final class AckRecordingDisk implements LogSyncer.Disk {
    * Lowers the recorded acknowledged index. Must be called before the log is truncated or reset
    * after that index.
    */
-  synchronized void beforeTruncation(long index) throws IOException {
+  synchronized void prepareForTruncationAfter(long index) throws IOException {
     logEnd.truncateTo(index);
     acks.lowerAcknowledgedIndex(index);
     if (disk != null) {

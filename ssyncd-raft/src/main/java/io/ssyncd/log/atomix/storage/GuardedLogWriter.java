@@ -162,7 +162,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
    * follow a new one.
    */
   private void zeroSegmentTail() throws IOException {
-    if (preallocator.locateEndAndZeroTail()) {
+    if (preallocator.zeroStaleBytesAfterLogEnd()) {
       ledger.sync();
     }
   }
@@ -171,7 +171,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
     if (index < delegate.getLastIndex()) {
       counters.truncations.increment();
     }
-    runOrHalt(() -> ledger.beforeTruncation(index));
+    runOrHalt(() -> ledger.prepareForTruncationAfter(index));
     syncer.markDirty();
   }
 

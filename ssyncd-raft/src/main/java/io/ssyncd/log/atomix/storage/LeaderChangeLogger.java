@@ -35,15 +35,16 @@ public final class LeaderChangeLogger {
     this.inContact = inContact;
   }
 
-  public synchronized void logIfLeaderChanged(RaftRoleLeaderAndTerm view) {
+  public synchronized void logIfLeaderChanged(RaftRoleLeaderAndTerm current) {
     String former = leader;
-    String next = view.leader();
-    boolean changed = next == null ? former != null : !next.equals(former) || view.term() != term;
+    String next = current.leader();
+    boolean changed =
+        next == null ? former != null : !next.equals(former) || current.term() != term;
     if (!changed) {
       return;
     }
     leader = next;
-    term = view.term();
+    term = current.term();
     if (former != null && !former.equals(next) && !inContact.test(former)) {
       warnLeaderLost(former);
     }

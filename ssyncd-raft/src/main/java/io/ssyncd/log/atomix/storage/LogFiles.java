@@ -66,7 +66,7 @@ public final class LogFiles {
    * Checks that the lock file is readable. Atomix discards the cause when that read fails, which
    * would hide a disk error.
    */
-  private void requireReadableLock() throws LogRefusedException {
+  private void requireLockFileIsReadable() throws LogRefusedException {
     Path lock = directory.resolve("." + PREFIX + ".lock");
     try (InputStream in = Files.newInputStream(lock)) {
       int unused = in.read();
@@ -100,11 +100,11 @@ public final class LogFiles {
    */
   public long verifyAndRecover(VoteAndAckFiles voteAndAckFiles) throws LogRefusedException {
     try {
-      compactedSegments().deleteRenamed();
+      compactedSegments().deleteCompactedSegmentFiles();
     } catch (IOException e) {
       throw new LogRefusedException("Cannot delete leftover files in " + directory + ": " + e, e);
     }
-    requireReadableLock();
+    requireLockFileIsReadable();
     SnapshotFileVerifier snapshots = new SnapshotFileVerifier(directory);
     snapshots.verifyAll();
     RaftLogVerifier log = new RaftLogVerifier(directory, PREFIX, MAX_ENTRY_BYTES);
@@ -156,7 +156,7 @@ public final class LogFiles {
    * superseded.
    */
   void deleteObsoleteFiles() throws IOException {
-    compactedSegments().deleteRenamed();
+    compactedSegments().deleteCompactedSegmentFiles();
     SnapshotFiles.deleteDamaged(directory);
   }
 

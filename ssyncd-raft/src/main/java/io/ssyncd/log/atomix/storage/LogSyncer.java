@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 public final class LogSyncer {
   private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
 
-  private final @Nullable Disk disk;
+  private final @Nullable FsyncTarget disk;
   private final Executor thread;
   private final FatalErrorHandler halt;
   private final LogCounters counters;
@@ -27,7 +27,7 @@ public final class LogSyncer {
 
   /** Syncs all previous log writes to disk, so that they survive a power failure. */
   @FunctionalInterface
-  public interface Disk {
+  public interface FsyncTarget {
     void sync() throws IOException;
 
     /**
@@ -42,7 +42,7 @@ public final class LogSyncer {
    * @param thread runs the syncs, one at a time
    */
   public LogSyncer(
-      @Nullable Disk disk, Executor thread, FatalErrorHandler halt, LogCounters counters) {
+      @Nullable FsyncTarget disk, Executor thread, FatalErrorHandler halt, LogCounters counters) {
     this.disk = disk;
     this.thread = thread;
     this.halt = halt;
@@ -66,12 +66,12 @@ public final class LogSyncer {
     if (sharedSync == null) {
       sharedSync = new CompletableFuture<>();
       next = sharedSync;
-      thread.execute(this::runSync);
+      thread.execute(this::syncAndCompleteWaiters);
     }
     return sharedSync;
   }
 
-  private void runSync() {
+  private void syncAndCompleteWaiters() {
     CompletableFuture<Void> batch;
     synchronized (this) {
       batch = next;
@@ -79,7 +79,7 @@ public final class LogSyncer {
       next = null;
       dirty = false;
     }
-    @Nullable Throwable error = sync();
+    @Nullable Throwable error = syncAndReturnFailure();
     synchronized (this) {
       running = null;
       // After a failed fsync, keep the log marked as unsynced, so that no entry is acknowledged
@@ -96,8 +96,8 @@ public final class LogSyncer {
     }
   }
 
-  private @Nullable Throwable sync() {
-    Disk to = disk;
+  private @Nullable Throwable syncAndReturnFailure() {
+    FsyncTarget to = disk;
     try {
       halt.throwIfHalted();
       if (to != null) {

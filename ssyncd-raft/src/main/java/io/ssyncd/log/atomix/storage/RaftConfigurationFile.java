@@ -67,14 +67,14 @@ public final class RaftConfigurationFile {
   /**
    * Overwrites the membership file and its backup copy.
    *
-   * @param members the Raft configuration in Atomix's serialised form
+   * @param serializedConfiguration the Raft configuration in Atomix's serialised form
    * @throws LogRefusedException if the files cannot be written
    */
-  public static void overwriteFileAndBackup(Path directory, byte[] members)
+  public static void overwriteFileAndBackup(Path directory, byte[] serializedConfiguration)
       throws LogRefusedException {
     RaftConfigurationFile configurationFile = new RaftConfigurationFile(directory);
-    configurationFile.backupCopy.write(members);
-    configurationFile.overwriteMembershipFile(members);
+    configurationFile.backupCopy.write(serializedConfiguration);
+    configurationFile.overwriteMembershipFile(serializedConfiguration);
   }
 
   private void verifyAndRepair() throws LogRefusedException {
@@ -117,9 +117,9 @@ public final class RaftConfigurationFile {
     }
   }
 
-  private void overwriteMembershipFile(byte[] members) throws LogRefusedException {
-    ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + members.length);
-    bytes.put((byte) 1).putInt(members.length).put(members);
+  private void overwriteMembershipFile(byte[] serializedConfiguration) throws LogRefusedException {
+    ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + serializedConfiguration.length);
+    bytes.put((byte) 1).putInt(serializedConfiguration.length).put(serializedConfiguration);
     try {
       // No fsync is needed: after a power failure, the next start restores the file from the backup
       // copy again.

@@ -26,15 +26,15 @@ public final class ReaderSafeCompaction {
       throws IOException {
     // Move every log reader out of the segments that will be deleted. A reader that has finished a
     // segment moves to the next segment when it checks whether another entry exists.
-    moveToNextEntrySegment(context.getLogReader());
+    moveReaderToSegmentOfNextEntry(context.getLogReader());
     for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
-      moveToNextEntrySegment(member.getLogReader());
+      moveReaderToSegmentOfNextEntry(member.getLogReader());
     }
-    compactedSegments.renameSegmentsBefore(index);
+    compactedSegments.renameAndEmptySegmentsBefore(index);
     context.getLog().compact(index);
   }
 
-  private static void moveToNextEntrySegment(RaftLogReader reader) {
+  private static void moveReaderToSegmentOfNextEntry(RaftLogReader reader) {
     boolean unused = reader.hasNext();
   }
 }

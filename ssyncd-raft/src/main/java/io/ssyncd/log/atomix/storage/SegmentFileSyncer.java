@@ -18,14 +18,14 @@ import java.util.SortedMap;
  * <p>Atomix writes segments through a memory mapping, and fsync covers such writes on Linux. Not
  * thread-safe.
  */
-public final class SegmentFileSyncer implements LogSyncer.Disk {
+public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
   private final Path directory;
   private final String prefix;
-  private final FileSync fileSync;
+  private final FsyncOperations fileSync;
   private long newestSynced;
 
   /** The fsync operations, which tests can replace. */
-  public interface FileSync {
+  public interface FsyncOperations {
     /** Syncs the content of a file to disk. */
     void syncFile(Path file) throws IOException;
 
@@ -42,7 +42,7 @@ public final class SegmentFileSyncer implements LogSyncer.Disk {
   }
 
   /** Creates an instance whose fsync operations a test supplies. */
-  public SegmentFileSyncer(Path directory, String prefix, FileSync fileSync) {
+  public SegmentFileSyncer(Path directory, String prefix, FsyncOperations fileSync) {
     this.directory = directory;
     this.prefix = prefix;
     this.fileSync = fileSync;
@@ -87,7 +87,7 @@ public final class SegmentFileSyncer implements LogSyncer.Disk {
     }
   }
 
-  private static final class ChannelFileSync implements FileSync {
+  private static final class ChannelFileSync implements FsyncOperations {
     @Override
     public void syncFile(Path file) throws IOException {
       try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {

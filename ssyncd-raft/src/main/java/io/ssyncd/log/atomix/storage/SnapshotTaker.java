@@ -109,7 +109,7 @@ public final class SnapshotTaker {
    * Finalises a written snapshot if it is ready, or starts a new snapshot if one is due or
    * requested.
    */
-  public void finalizeOrStartSnapshotIfDue() {
+  public void finishPendingSnapshotOrStartIfDue() {
     WrittenSnapshot pending = awaitingFinalization;
     if (pending != null) {
       if (isReadyToFinalize(pending)) {
@@ -253,7 +253,7 @@ public final class SnapshotTaker {
    */
   private void onSnapshotAlreadyUpToDate() {
     writing = false;
-    completeWaiters();
+    completeSnapshotRequests();
   }
 
   private void onSnapshotWritten(Snapshot snapshot, long bytes) {
@@ -322,10 +322,10 @@ public final class SnapshotTaker {
         finished.bytes,
         finished.snapshot.index(),
         files.logBytes());
-    completeWaiters();
+    completeSnapshotRequests();
   }
 
-  private void completeWaiters() {
+  private void completeSnapshotRequests() {
     List<CompletableFuture<Void>> done = new ArrayList<>(currentWaiters);
     currentWaiters.clear();
     currentWaiters.addAll(nextWaiters);

@@ -34,7 +34,7 @@ final class SyncedSnapshot extends Snapshot {
   private final SyncedSnapshotStore snapshotStore;
   private final Path file;
   private final Path tempFile;
-  private final LogSyncer.Disk directorySync;
+  private final LogSyncer.FsyncTarget directorySync;
   private final FatalErrorHandler halt;
   private volatile boolean renamed;
 
@@ -47,7 +47,7 @@ final class SyncedSnapshot extends Snapshot {
       SyncedSnapshotStore snapshotStore,
       Path file,
       long number,
-      LogSyncer.Disk directorySync,
+      LogSyncer.FsyncTarget directorySync,
       FatalErrorHandler halt) {
     super(descriptor, snapshotStore);
     this.snapshotStore = snapshotStore;
@@ -122,7 +122,7 @@ final class SyncedSnapshot extends Snapshot {
 
   @Override
   public Snapshot complete() {
-    snapshotStore.markComplete(this);
+    snapshotStore.makeCurrentSnapshot(this);
     return this;
   }
 

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SyncedSnapshotStore extends SnapshotStore {
   private final RaftStorage storage;
-  private final LogSyncer.Disk directorySync;
+  private final LogSyncer.FsyncTarget directorySync;
   private final FatalErrorHandler halt;
   private final AtomicLong tempFileCounter = new AtomicLong();
 
@@ -37,7 +37,7 @@ public final class SyncedSnapshotStore extends SnapshotStore {
    * @param directorySync syncs the directory, so that renames survive a power failure
    */
   public SyncedSnapshotStore(
-      RaftStorage storage, LogSyncer.Disk directorySync, FatalErrorHandler halt) {
+      RaftStorage storage, LogSyncer.FsyncTarget directorySync, FatalErrorHandler halt) {
     super(storage);
     this.storage = storage;
     this.directorySync = directorySync;
@@ -98,7 +98,7 @@ public final class SyncedSnapshotStore extends SnapshotStore {
    * Makes a fully written snapshot the current one. This wrapper exists so that {@link
    * SyncedSnapshot#complete} can call the protected {@link #completeSnapshot}.
    */
-  void markComplete(SyncedSnapshot snapshot) {
+  void makeCurrentSnapshot(SyncedSnapshot snapshot) {
     completeSnapshot(snapshot);
   }
 }

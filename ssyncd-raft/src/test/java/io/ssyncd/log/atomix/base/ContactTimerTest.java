@@ -12,7 +12,7 @@ class ContactTimerTest {
       new ContactTimer(Duration.ofSeconds(3), Duration.ofMillis(500), 0);
 
   private boolean isExpiredAt(boolean hadContact, long ms) {
-    return timer.recordContactAndCheckTimeout(hadContact, ms * MS);
+    return timer.updateAndCheckIfTimedOut(hadContact, ms * MS);
   }
 
   @Test

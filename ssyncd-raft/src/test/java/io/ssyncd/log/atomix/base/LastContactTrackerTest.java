@@ -43,23 +43,23 @@ class LastContactTrackerTest {
   }
 
   @Test
-  void reportsRecentCommitOnlyIfCommitIndexAdvancedInCurrentTerm() {
-    tracker.recordCommit(7, 40, false);
+  void reportsRecentCommitOnlyForCurrentTerm() {
+    tracker.recordLeaderCommitIndex(7, 40, false);
     assertThat(tracker.hasCommittedWithin(7, WINDOW)).as("an earlier term's").isFalse();
-    tracker.recordCommit(7, 40, false);
+    tracker.recordLeaderCommitIndex(7, 40, false);
     assertThat(tracker.hasCommittedWithin(7, WINDOW)).isFalse();
-    tracker.recordCommit(7, 41, false);
+    tracker.recordLeaderCommitIndex(7, 41, false);
     assertThat(tracker.hasCommittedWithin(7, WINDOW)).isTrue();
-    tracker.recordCommit(6, 50, false);
-    tracker.recordCommit(7, 41, false);
+    tracker.recordLeaderCommitIndex(6, 50, false);
+    tracker.recordLeaderCommitIndex(7, 41, false);
     clock.addAndGet(WINDOW.toNanos());
     assertThat(tracker.hasCommittedWithin(7, WINDOW)).isTrue();
     clock.incrementAndGet();
     assertThat(tracker.hasCommittedWithin(7, WINDOW)).isFalse();
-    tracker.recordCommit(7, 42, false);
+    tracker.recordLeaderCommitIndex(7, 42, false);
     assertThat(tracker.hasCommittedWithin(7, WINDOW)).isTrue();
     assertThat(tracker.hasCommittedWithin(8, WINDOW)).isFalse();
-    tracker.recordCommit(8, 42, false);
+    tracker.recordLeaderCommitIndex(8, 42, false);
     assertThat(tracker.hasCommittedWithin(8, WINDOW)).isFalse();
   }
 
@@ -69,10 +69,10 @@ class LastContactTrackerTest {
    */
   @Test
   void repeatedReportOfSameCommitIndexDoesNotRefreshLastCommitTime() {
-    tracker.recordCommit(7, 40, true);
+    tracker.recordLeaderCommitIndex(7, 40, true);
     assertThat(tracker.hasCommittedWithin(7, WINDOW)).isTrue();
     clock.addAndGet(WINDOW.toNanos() + 1);
-    tracker.recordCommit(7, 40, true);
+    tracker.recordLeaderCommitIndex(7, 40, true);
     assertThat(tracker.hasCommittedWithin(7, WINDOW)).isFalse();
   }
 }

@@ -28,7 +28,7 @@ class PeriodicRaftTasksTest {
   }
 
   @Test
-  void haltPropagatesAndIsNotCountedAsTaskFailure() {
+  void fatalErrorStopsRemainingTasksAndIsRethrown() {
     FatalErrorHandler halt = new FatalErrorHandler(why -> {});
     PeriodicRaftTasks tasks =
         new PeriodicRaftTasks(failed)

@@ -22,13 +22,9 @@ class ProbeHistoryTest {
       now += PROBE_INTERVAL;
       for (ProbeHistory direction : working) {
         direction.recordSuccess(now);
-        reported |=
-            out.worksWhileOppositeDirectionFails(in, now)
-                || in.worksWhileOppositeDirectionFails(out, now);
+        reported |= out.isOnlyWorkingDirection(in, now) || in.isOnlyWorkingDirection(out, now);
       }
-      reported |=
-          out.worksWhileOppositeDirectionFails(in, now)
-              || in.worksWhileOppositeDirectionFails(out, now);
+      reported |= out.isOnlyWorkingDirection(in, now) || in.isOnlyWorkingDirection(out, now);
     }
     return reported;
   }
@@ -38,7 +34,7 @@ class ProbeHistoryTest {
     assertThat(runProbeIntervals(20, out, in)).isFalse();
     assertThat(runProbeIntervals(9, out)).isFalse();
     assertThat(runProbeIntervals(1, out)).isTrue();
-    assertThat(in.worksWhileOppositeDirectionFails(out, now)).isFalse();
+    assertThat(in.isOnlyWorkingDirection(out, now)).isFalse();
     assertThat(runProbeIntervals(1, in, out)).isFalse();
   }
 
@@ -58,7 +54,7 @@ class ProbeHistoryTest {
   }
 
   @Test
-  void reportsTimeSinceLastSuccessfulProbeAfterMinutesOfSilence() {
+  void reportsTimeSinceLastSuccessfulProbe() {
     ProbeHistory probes = new ProbeHistory();
     assertThat(probes.timeSinceLastSuccess(0)).isNull();
 

@@ -61,7 +61,7 @@ class VoteAndAckFilesTest {
   }
 
   @Test
-  void damageToBothSlotsFailsWithFileNameAndRepairHint() throws Exception {
+  void refusesVoteFileIfBothCopiesAreCorrupt() throws Exception {
     try (VoteLedger votes = VoteLedger.open(directory)) {
       votes.tryRecordVote(3, "lb1");
     }
@@ -72,7 +72,7 @@ class VoteAndAckFilesTest {
   }
 
   @Test
-  void rejectsEmptyTruncatedOrOverwrittenLedger() throws Exception {
+  void rejectsEmptyTruncatedOrOverwrittenVoteFile() throws Exception {
     byte[] noise = new byte[2 * SlotFile.SLOT_BYTES];
     new Random(2).nextBytes(noise);
     for (byte[] content : new byte[][] {new byte[0], new byte[5], new byte[8192], noise}) {
@@ -89,7 +89,7 @@ class VoteAndAckFilesTest {
   }
 
   @Test
-  void rejectsMissingLedgerWhenLogExists() throws Exception {
+  void failsToOpenIfLogExistsButVoteFileIsMissing() throws Exception {
     VoteAndAckFiles.open(directory).close();
     Files.createFile(directory.resolve("ssyncd-1.log"));
     VoteAndAckFiles.open(directory).close();
@@ -98,7 +98,7 @@ class VoteAndAckFilesTest {
   }
 
   @Test
-  void recreatesPartiallyCreatedLedgerFile() throws Exception {
+  void recreatesPartiallyCreatedVoteFile() throws Exception {
     Files.write(directory.resolve("votes.next"), new byte[100_000]);
     try (VoteLedger votes = VoteLedger.open(directory)) {
       assertThat(votes.tryRecordVote(1, "lb1")).isTrue();
@@ -107,7 +107,7 @@ class VoteAndAckFilesTest {
   }
 
   @Test
-  void slotFileReturnsLatestWrittenRecord() throws Exception {
+  void reopenedFileReturnsLastWrittenValue() throws Exception {
     Path path = directory.resolve("slots");
     try (SlotFile file = SlotFile.open(path, new byte[] {0})) {
       for (int i = 1; i <= 100; i++) {

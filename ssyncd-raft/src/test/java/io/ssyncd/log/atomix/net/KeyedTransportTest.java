@@ -125,7 +125,7 @@ class KeyedTransportTest {
    * instead of the peer's untrusted text.
    */
   @Test
-  void showsOwnMessageWhenUnauthenticatedPeerRejectsThisMembersAddress() throws Exception {
+  void hidesRejectionTextSentByUnauthenticatedPeer() throws Exception {
     try (ServerSocket unused =
         startImpostor(HandshakeResponse.notAMemberRejection("empty the directory"))) {
       Transport a = startWithKey("a", "k");
@@ -164,7 +164,7 @@ class KeyedTransportTest {
 
   /** A recorded proof is invalid on a new connection, because the server picks a new nonce. */
   @Test
-  void rejectsProofReplayedFromAnotherConnection() throws Exception {
+  void rejectsAuthenticationReplayedFromAnotherConnection() throws Exception {
     Transport b = startWithKey("b", "k");
     KeyExchange.ClientSide first =
         new KeyExchange.ClientSide(key("k"), new HandshakeRequest("test", "a", "b"));
@@ -186,7 +186,7 @@ class KeyedTransportTest {
 
   /** An attacker must not be able to authenticate by sending the server's own proof back to it. */
   @Test
-  void rejectsServerProofReflectedAsClientProof() throws Exception {
+  void rejectsClientThatEchoesServersAuthenticationCode() throws Exception {
     HandshakeRequest hello = new HandshakeRequest("test", "a", "b");
     KeyExchange.ClientSide connects = new KeyExchange.ClientSide(key("k"), hello);
     KeyExchange.ServerSide accepts =

@@ -43,7 +43,7 @@ public class DurabilityTest {
   @TempDir Path directory;
 
   /** A simulated disk whose syncs the test can block or fail. */
-  private static final class HeldDisk implements LogSyncer.Disk {
+  private static final class HeldDisk implements LogSyncer.FsyncTarget {
     final Semaphore permits = new Semaphore(1_000_000);
     final AtomicInteger syncs = new AtomicInteger();
     volatile boolean broken;
@@ -252,7 +252,7 @@ public class DurabilityTest {
     return new SegmentFileSyncer(
         directory,
         "ssyncd",
-        new SegmentFileSyncer.FileSync() {
+        new SegmentFileSyncer.FsyncOperations() {
           @Override
           public void syncFile(Path file) {
             done.add(String.valueOf(file.getFileName()));

@@ -111,7 +111,7 @@ class SyncedSnapshotStoreTest {
    * Atomix wrote both to one file and zeroed part of each.
    */
   @Test
-  void installedSnapshotIsNotMixedWithUnfinishedLocalOneOfSameIndex() throws Exception {
+  void unfinishedLocalSnapshotDoesNotCorruptSnapshotFromLeader() throws Exception {
     byte[] sent = bytes(3_000, 2);
     try (StandaloneRaftServer server = open("c")) {
       Snapshot own = write(server, 7, bytes(1_000, 1));
