@@ -271,7 +271,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void burstOfPoundRestartsCausesOneWrite() throws Exception {
+  void restoresSessionsOnceAfterABurstOfPoundRestarts() throws Exception {
     startWithSessionsOnLeaderA(1);
     ScriptedEndpoint pound = cluster.farmEndpoint("a");
     for (int i = 0; i < 5; i++) {

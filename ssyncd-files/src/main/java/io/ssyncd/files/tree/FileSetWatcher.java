@@ -324,7 +324,7 @@ final class FileSetWatcher implements Closeable {
           directory.register(watchService, ENTRY_CREATE, ENTRY_DELETE, ENTRY_MODIFY));
     } catch (NoSuchFileException | NotDirectoryException e) {
       recordChangeAndRestartQuietPeriod(); // The directory to watch was deleted after the scan, so
-                                           // schedule another scan.
+      // schedule another scan.
     }
   }
 

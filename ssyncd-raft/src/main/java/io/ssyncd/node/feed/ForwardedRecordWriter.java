@@ -121,7 +121,7 @@ final class ForwardedRecordWriter {
     var unused =
         local
             .writer()
-            .submit(end -> write(end, keys))
+            .submit(end -> writeAndMeasureDuration(end, keys))
             .whenComplete((took, error) -> loop.execute(() -> onWriteEnded(keys, took, error)));
   }
 
@@ -143,7 +143,7 @@ final class ForwardedRecordWriter {
   }
 
   /** Writes the records with the given keys and returns how long the write took. */
-  private Duration write(Endpoint endpoint, Set<SessionKey> keys)
+  private Duration writeAndMeasureDuration(Endpoint endpoint, Set<SessionKey> keys)
       throws IOException, InterruptedException {
     long began = System.nanoTime();
     try {

@@ -45,7 +45,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private final @Nullable SharedKey key;
   private @Nullable MemberName certifiedName;
   private @Nullable String peerName;
-  private boolean refused;
+  private boolean handshakeAbandoned;
 
   InboundConnection(
       TransportIdentity identity,
@@ -102,7 +102,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
             .executor()
             .schedule(
                 () -> {
-                  if (refused) {
+                  if (handshakeAbandoned) {
                     Channels.close(context);
                   } else if (tls != null && certifiedName == null) {
                     // The TLS handshake timed out. Close through the TLS failure path, so that only
@@ -121,14 +121,16 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   }
 
   private void onTlsMismatch(ChannelHandlerContext context, String reason) {
-    refused = true;
+    handshakeAbandoned = true;
     counters.tlsMismatches.increment();
     rejectedPeerLog.warn(context.channel(), reason);
   }
 
   @Override
   public void userEventTriggered(ChannelHandlerContext context, Object event) {
-    if (tls != null && event instanceof SslHandshakeCompletionEvent tlsResult && !refused) {
+    if (tls != null
+        && event instanceof SslHandshakeCompletionEvent tlsResult
+        && !handshakeAbandoned) {
       if (tlsResult.isSuccess()) {
         readPeerCertificate(context, tls);
       } else {
@@ -148,7 +150,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   }
 
   private void closeAfterTlsFailure(ChannelHandlerContext context, String reason) {
-    refused = true;
+    handshakeAbandoned = true;
     counters.tlsFailures.increment();
     rejectedPeerLog.warn(context.channel(), reason);
     Channels.close(context);
@@ -157,7 +159,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   @Override
   protected void channelRead0(ChannelHandlerContext context, ByteBuf in) {
     String peer = peerName;
-    if (refused) {
+    if (handshakeAbandoned) {
       return;
     }
     if (peer == null && KeyExchange.isKeyExchangeMessage(in)) {
@@ -178,10 +180,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private void handleHandshake(ChannelHandlerContext context, HandshakeRequest hello) {
     JoinService activeJoinService = joinService.get();
     if (activeJoinService != null && hello.isJoinRequest()) {
-      // Hand the connection over to the join request handler. Despite its name, the "refused" field
-      // does not reject the request here. Setting it only makes the handshake timer close this
-      // connection later without logging a warning.
-      refused = true;
+      // A join request needs no member handshake, so the join request handler takes over. The
+      // handshake timer then closes the connection without logging a warning.
+      handshakeAbandoned = true;
       context.pipeline().replace("split", "frames", newFrameDecoder());
       var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));
       context
@@ -219,7 +220,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   }
 
   private void sendRejectionAndClose(ChannelHandlerContext context, HandshakeResponse rejection) {
-    refused = true;
+    handshakeAbandoned = true;
     rejectedPeerLog.warn(context.channel(), rejection.text());
     var unused =
         context
@@ -367,7 +368,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
 
   @Override
   public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-    if (refused) {
+    if (handshakeAbandoned) {
       // The failure was already logged. Netty signals a TLS handshake failure both as an event and
       // as an exception.
       return;
