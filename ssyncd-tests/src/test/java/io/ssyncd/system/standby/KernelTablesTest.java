@@ -20,8 +20,11 @@ import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,6 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class KernelTablesTest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final int MANY = 80;
@@ -178,7 +182,9 @@ class KernelTablesTest {
     throw new AssertionError("no T4 in " + result.out());
   }
 
+  /** Runs last, because its extra table would record the packets of the other tests. */
   @Test
+  @Order(Integer.MAX_VALUE)
   void writeReportsMissingKernelTableAndWritesTheOtherTables() throws Exception {
     DaemonMember follower = cluster.followers().get(0);
     network.namespaceOf(leader).createRecentTable("OnlyHere", false);
