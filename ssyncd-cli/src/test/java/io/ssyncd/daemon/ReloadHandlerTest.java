@@ -68,7 +68,7 @@ public class ReloadHandlerTest {
     assertThat(response.exit).isEqualTo(ExitCode.OK);
     assertThat(response.list("taken")).containsExactly("hooks.timeout");
     assertThat(response.list("restart"))
-        .as("not a default that is said")
+        .as("an explicit default is no change")
         .containsExactly("promotion.deadline");
     assertThat(hooks).containsExactly("hooks.timeout");
     assertThat(read.get(0).hooks().timeout()).isEqualTo(Duration.ofSeconds(7));

@@ -84,7 +84,7 @@ class FileSetsTest {
     assertThat(cluster.sets("w").readiness()).isEmpty();
 
     cluster.host("b").edit("index", "draft");
-    awaitThat("it is said", () -> warningCodes("b").contains("files-unpublished"));
+    awaitThat("the warning is raised", () -> warningCodes("b").contains("files-unpublished"));
     FileSetReadiness readiness = new FileSetReadiness(cluster.sets("b").localSetsOrThrow());
     long second = Readiness.MAX_DELAY.toNanos();
     assertThat(readiness.readinessByFileSet(0)).containsEntry("files web", Readiness.READY);
@@ -174,7 +174,7 @@ class FileSetsTest {
     cluster.host("a").edit("page", "refuse a");
     assertThat(awaitRefusal(cluster.publish("a")).reason())
         .isEqualTo(RefusedException.RefusalReason.CHECK);
-    awaitThat("the edit is told", () -> warningCodes("a").equals(List.of("files-unpublished")));
+    awaitThat("the edit is reported", () -> warningCodes("a").equals(List.of("files-unpublished")));
     cluster.editAndPublish("a", "page", "good");
     cluster.awaitConvergence(List.of("a", "b", "c"));
   }
@@ -225,7 +225,7 @@ class FileSetsTest {
 
     cluster.editAndPublish("a", "index", "hello");
 
-    awaitThat("it is said", () -> warningCodes("b").contains("files-aside"));
+    awaitThat("the warning is raised", () -> warningCodes("b").contains("files-aside"));
   }
 
   @Test
@@ -263,7 +263,7 @@ class FileSetsTest {
     cluster.awaitConvergence(List.of("a", "b", "c"));
     String loser = first ? "b" : "a";
     assertThat(cluster.host(loser).conflictCopies).containsExactly(Map.of("page", "of " + loser));
-    awaitThat("it is said", () -> warningCodes(loser).contains("files-aside"));
+    awaitThat("the warning is raised", () -> warningCodes(loser).contains("files-aside"));
   }
 
   @Test
@@ -376,7 +376,7 @@ class FileSetsTest {
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
     cluster.sets("b").reconfigure(cluster.fileSetWithExcludes("local"));
-    awaitThat("it is said", () -> warningCodes("a").contains("files-differ"));
+    awaitThat("the warning is raised", () -> warningCodes("a").contains("files-differ"));
     cluster.host("a").edit("index", "more");
     assertThat(awaitRefusal(cluster.publish("a")))
         .hasMessageContaining("exclude or only differs on b");
@@ -426,7 +426,7 @@ class FileSetsTest {
     startCluster(false, "a", "b");
     assertThat(cluster.editAndPublish("a", "index", "crash b").state()).isEqualTo(State.BACK);
     awaitThat(
-        "it is said",
+        "the warning is raised",
         () ->
             warningCodes("a").contains("files-behind")
                 && copyStatusOf("b").text().contains("no earlier version"));
@@ -446,7 +446,7 @@ class FileSetsTest {
     cluster.host("a").rejectInCheck("old");
     cluster.host("b").rejectInCheck("old");
     assertThat(cluster.editAndPublish("a", "index", "crash b").state()).isEqualTo(State.BACK);
-    awaitThat("it is said", () -> warningCodes("a").contains("files-behind"));
+    awaitThat("the warning is raised", () -> warningCodes("a").contains("files-behind"));
     assertThat(cluster.editAndPublish("a", "index", "new").state()).isEqualTo(State.PROVEN);
     cluster.awaitConvergence(List.of("a", "b"));
   }
@@ -459,7 +459,7 @@ class FileSetsTest {
     cluster.kill("c");
     assertThat(cluster.editAndPublish("a", "index", "crash c").state()).isEqualTo(State.PROVEN);
     cluster.restart("c");
-    awaitThat("it is said", () -> warningCodes("a").contains("files-behind"));
+    awaitThat("the warning is raised", () -> warningCodes("a").contains("files-behind"));
     assertThat(copyStatusOf("c").equal()).isFalse();
     awaitReadiness("c", "failed to reload");
   }
@@ -529,7 +529,7 @@ class FileSetsTest {
 
     cluster.kill("b");
     cluster.editAndPublish("a", "page", "by one alone");
-    awaitThat("it is said", () -> warningCodes("a").contains("files-one-copy"));
+    awaitThat("the warning is raised", () -> warningCodes("a").contains("files-one-copy"));
     cluster.restart("b");
     cluster.awaitConvergence(List.of("a", "b"));
     awaitThat("all is well", () -> warningCodes("a").isEmpty());
@@ -543,7 +543,7 @@ class FileSetsTest {
     cluster.kill("c");
     assertThat(cluster.editAndPublish("a", "page", "refuse c").state()).isEqualTo(State.PROVEN);
     cluster.restart("c");
-    awaitThat("it is said", () -> warningCodes("a").contains("files-behind"));
+    awaitThat("the warning is raised", () -> warningCodes("a").contains("files-behind"));
     assertThat(cluster.host("c").liveFiles()).containsOnlyKeys("index");
     awaitReadiness("c", "cannot be applied");
     cluster.editAndPublish("a", "page", "good");
