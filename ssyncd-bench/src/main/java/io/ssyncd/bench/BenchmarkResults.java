@@ -46,8 +46,12 @@ final class BenchmarkResults {
   }
 
   /**
-   * Writes the ratio of the medians of two measurements, rounded to two decimals. Writes nothing if
-   * either measurement is missing.
+   * Writes the ratio of the medians of two measurements to a JSON object, rounded to two decimals.
+   * Writes nothing if either measurement is missing.
+   *
+   * @param name the name of the JSON field to write
+   * @param numerator the name of the measurement whose median is divided
+   * @param denominator the name of the measurement whose median is the divisor
    */
   void writeRatio(ObjectNode to, String name, String numerator, String denominator) {
     double ratio = median(numerator) / median(denominator);

@@ -32,8 +32,9 @@ final class DrillClients {
   private final Map<Client, String> reached = new LinkedHashMap<>();
 
   /**
-   * One client of one Pound service.
+   * One test client of one Pound service.
    *
+   * @param change the test case, which is a Pound farm together with an edit of its configuration
    * @param key the session key in the client's requests, or the client's address if the service
    *     tracks sessions by IP address
    */
@@ -86,14 +87,19 @@ final class DrillClients {
   }
 
   /**
-   * Returns how many sessions the test case's Pound farm holds after every client has sent a
-   * request.
+   * Returns how many sessions a Pound farm holds after every client has sent a request.
+   *
+   * @param change the test case, which defines the farm and an edit of its configuration
    */
   static int expectedSessionCount(FarmChange change) {
     return CLIENTS_PER_SERVICE * change.before().listeners().get(0).services().size();
   }
 
-  /** Returns the number of clients that send requests to the Pound farm of the given test case. */
+  /**
+   * Returns the number of clients that send requests to one Pound farm.
+   *
+   * @param change the test case, which defines the farm and an edit of its configuration
+   */
   long clientCount(FarmChange change) {
     return reached.keySet().stream().filter(client -> client.change().equals(change)).count();
   }
@@ -113,8 +119,11 @@ final class DrillClients {
   }
 
   /**
-   * Sends one request to the balancer for each client of the given farms. Returns the clients that
-   * wrongly changed backends.
+   * Sends one request from each client of the given test cases. Returns the clients that reached a
+   * different backend although their previous backend still exists.
+   *
+   * @param balancer the address of the balancer that receives the requests
+   * @param changes the test cases; each is a Pound farm together with an edit of its configuration
    */
   List<ReassignedClient> sendRequestsAndFindReassignedClients(
       String balancer, List<FarmChange> changes) throws InterruptedException {

@@ -46,9 +46,10 @@ final class FailoverClients implements AutoCloseable {
   record Response(Instant completedAt, boolean fromExpectedBackend) {}
 
   /**
-   * Starts sending requests.
+   * Creates the simulated clients and starts sending their requests.
    *
-   * @param from the network namespace of the clients
+   * @param from the network namespace in which the clients run
+   * @param at the address to which the clients connect
    * @param count the number of clients that have a session
    * @param timeout the connect and read timeout of each request
    */

@@ -49,8 +49,10 @@ final class LargeDatasetBenchmark {
   }
 
   /**
-   * Runs the benchmark {@code count} times. The number of files is rounded up to a multiple of the
-   * files per directory.
+   * Runs the benchmark {@code roundCount} times and writes the results to {@code out}.
+   *
+   * @param fileCount the number of files in the dataset; it is rounded up so that every directory
+   *     has the same number of files
    */
   static void run(Path directory, int fileCount, int roundCount, ObjectNode out)
       throws IOException {

@@ -61,8 +61,10 @@ public final class PoundDrill {
   }
 
   /**
-   * Runs the failover test. The arguments are the path of the Pound binary and, optionally, the
-   * names of the cases to run. The default is all cases.
+   * Runs the test that clients keep their backends across configuration changes and failovers.
+   *
+   * @param args the path of the Pound binary, optionally followed by the names of the test cases to
+   *     run; the default is all test cases
    */
   public static void main(String[] args) throws IOException, InterruptedException {
     List<FarmChange> all = FarmChange.allTestCases("0.0.0.0", FIRST_PORT, BalancerNetwork.PREFIX);

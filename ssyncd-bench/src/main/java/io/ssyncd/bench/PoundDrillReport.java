@@ -43,7 +43,13 @@ final class PoundDrillReport {
     this.clients = clients;
   }
 
-  /** Records the clients that changed backends in a drill step. */
+  /**
+   * Adds one test step, such as a Pound restart or a failover, to the report.
+   *
+   * @param step the name of the step
+   * @param testedFarms the farms whose clients sent requests after the step
+   * @param moved the clients that reached a different backend than before
+   */
   void addStep(String step, List<FarmChange> testedFarms, List<ReassignedClient> moved) {
     steps.add(new Step(step, testedFarms, moved));
   }

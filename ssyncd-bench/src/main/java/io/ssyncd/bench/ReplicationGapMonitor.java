@@ -39,6 +39,8 @@ final class ReplicationGapMonitor implements AutoCloseable {
   /**
    * Opens a {@code watch} stream to every member and starts creating sessions in the leader's
    * Pound.
+   *
+   * @param name the text with which the keys of the new sessions start
    */
   ReplicationGapMonitor(DaemonCluster cluster, DaemonMember leader, String name)
       throws IOException {

@@ -8,14 +8,14 @@ package io.ssyncd.bench;
  */
 record SessionKeyGenerator(String prefix) {
   /**
-   * The length of a generated key, in characters. A key is a padded prefix followed by a number,
-   * and has this length if the number has six digits, as most do.
+   * The length of a session key whose number has six digits, as most do. The prefix is padded to
+   * give this length.
    */
   static final int LENGTH = 32;
 
   /**
-   * Returns a generator whose keys start with the given name, so that different names yield
-   * different keys.
+   * Returns a generator whose keys consist of {@code name}, padding dashes and a number. Generators
+   * with different names produce different keys.
    */
   static SessionKeyGenerator withPrefixPaddedToFixedLength(String name) {
     return new SessionKeyGenerator(name + "-".repeat(LENGTH - 6 - name.length()));

@@ -60,10 +60,14 @@ public class TableBenchmark {
   private static final int IPV4_BYTES = 4;
 
   /**
-   * The byte offset of the sequence number in an encoded log entry. These fields precede the
-   * sequence number: the format version (1 byte), the entry type (1 byte), the member name "lb1"
-   * with its length prefix (4 bytes), and the epoch, which is the log index at which the leader
-   * began to commit records (8 bytes).
+   * The byte offset of the sequence number in an encoded log entry. These fields precede it:
+   *
+   * <ul>
+   *   <li>the format version (1 byte);
+   *   <li>the entry type (1 byte);
+   *   <li>the length of the member name (1 byte) and the name "lb1" (3 bytes);
+   *   <li>the epoch, which is the log index at which the leader began to commit records (8 bytes).
+   * </ul>
    */
   private static final int SEQUENCE_OFFSET = 1 + 1 + 1 + 3 + 8;
 
@@ -176,14 +180,20 @@ public class TableBenchmark {
     return EntryCodec.decode(batch, interner);
   }
 
-  /** Measures creating, encoding, decoding and applying updates of random existing records. */
+  /**
+   * Measures the whole path of updates to random existing records: creating the updates, encoding
+   * them into a log entry, decoding the entry and applying it.
+   */
   @Benchmark
   @OperationsPerInvocation(BATCH)
   public Outcome makeEncodeAndApplyRefreshes() {
     return applyBatchOfPuts(i -> keys.get(random.nextInt(RECORDS)));
   }
 
-  /** Measures decoding and applying pre-encoded updates of random existing records. */
+  /**
+   * Measures decoding and applying a log entry that updates random existing records. The entry was
+   * encoded in advance.
+   */
   @Benchmark
   @OperationsPerInvocation(BATCH)
   public Outcome applyRefreshes() {

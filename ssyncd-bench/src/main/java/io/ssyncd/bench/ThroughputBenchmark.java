@@ -41,10 +41,10 @@ final class ThroughputBenchmark {
   /**
    * Creates the benchmark without running it.
    *
-   * @param clusterWithoutStandbySync creates a cluster whose standbys write to Pound only on
-   *     promotion
-   * @param clusterWithStandbySync creates a cluster whose standbys write continuously to simulated
-   *     Pounds that are as slow as real ones
+   * @param clusterWithoutStandbySync creates a cluster whose standbys write sessions to Pound only
+   *     when they become the leader
+   * @param clusterWithStandbySync creates a cluster whose standbys write sessions continuously to
+   *     simulated Pounds that are as slow as real ones
    */
   ThroughputBenchmark(
       Function<Path, DaemonCluster> clusterWithoutStandbySync,

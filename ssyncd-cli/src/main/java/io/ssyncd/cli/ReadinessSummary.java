@@ -81,10 +81,12 @@ public final class ReadinessSummary {
   }
 
   /**
-   * Returns sentences that describe the expected drawbacks of a failover to each member, such as a
-   * delay. A drawback is listed if the operator's configuration causes it deliberately, or if the
-   * member runs a release too old to report its own readiness. The status shows other drawbacks as
-   * warnings instead.
+   * Returns one sentence for each known drawback of a failover, such as "A failover to lb2 would be
+   * delayed ...".
+   *
+   * <p>The list covers only drawbacks that the operator configured deliberately, and drawbacks of
+   * members whose ssyncd release is too old to report failover readiness. The status shows all
+   * other drawbacks as warnings.
    */
   public static List<String> expectedFailoverImpacts(ClusterView status) {
     List<String> lines = new ArrayList<>();

@@ -156,8 +156,8 @@ public final class Main implements Runnable, CliContext.Provider {
     line.setColorScheme(TerminalColours.helpColourScheme());
     line.setParameterExceptionHandler(new UsageErrorHandler());
     if (commandClasses.size() > 1) {
-      // Group the commands under headings in the help output. This is unnecessary if only the
-      // invoked command was loaded.
+      // List the subcommands under group headings in the help output. If only one subcommand was
+      // loaded, to make ssyncdctl start faster, there is nothing to group.
       GroupedCommandListRenderer.install(line);
     }
     configureExitCodes(line);

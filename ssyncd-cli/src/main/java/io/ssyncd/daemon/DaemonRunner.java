@@ -114,8 +114,8 @@ final class DaemonRunner {
   }
 
   /**
-   * Runs the member until it stops. Returns true if the member stopped because of an error while
-   * disk space was low.
+   * Starts this cluster member and blocks until it stops. Returns true if it stopped with an error
+   * while free disk space was low, which suggests that a full disk was the cause.
    */
   private boolean runNodeAndCheckIfFailedOnLowDiskSpace(
       FreeDiskSpaceWaiter disk, SystemdNotifier systemd)
@@ -214,8 +214,8 @@ final class DaemonRunner {
       reload.registerComponentForConfigKeys(
           ReloadableKeys.fileSetKeyPattern(set.name()),
           (next, changed) -> {
-            // Apply the reloaded settings only if this member replicates the file set. On other
-            // members the settings have no effect, so the reload succeeds without doing anything.
+            // A member that does not replicate this file set has nothing to reconfigure. On such a
+            // member, the reload succeeds without any effect.
             if (replicatedHere) {
               sets.reconfigure(set, next.files().orElse(List.of()));
             }

@@ -103,7 +103,13 @@ final class FilePermissionMonitor implements StatusPart {
     scanRunning.set(false);
   }
 
-  /** Returns one warning for each file or directory that other users can modify. */
+  /**
+   * Returns one warning for each file or directory that an untrusted user can modify. Root and the
+   * daemon's user are trusted.
+   *
+   * @param pathsOwnedByDaemonUser paths whose owners are trusted too, for use when this process may
+   *     not run as the daemon's user
+   */
   private List<Warning> findFilesWritableByOthers(Path... pathsOwnedByDaemonUser) {
     Map<String, List<String>> settingsByProblem = new TreeMap<>();
     pathsToCheckBySettingName()

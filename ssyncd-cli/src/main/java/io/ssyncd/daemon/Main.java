@@ -231,10 +231,10 @@ public final class Main implements Callable<Integer> {
 
   /**
    * Prints the result of {@code ssyncd --check} for a valid configuration file: first the warnings,
-   * then a summary line such as "lb1 is fine".
+   * then a verdict such as "lb1 is fine".
    *
-   * <p>If one of the host checks could not run, only a note is printed. The summary line stays the
-   * same in that case, because scripts may match it.
+   * <p>A check that could not run, for example because DNS timed out, is printed as a note instead
+   * of a warning. Notes do not change the verdict, because scripts may match its text.
    */
   private static void printCheckResult(Settings settings, Path file) {
     SetupCheck setup = new SetupCheck(settings);
@@ -292,8 +292,8 @@ public final class Main implements Callable<Integer> {
   private static int reportStartFailure(int exit, String reason) {
     logger().error("{}", reason);
     if (BackgroundLauncher.isBackgroundDaemonProcess()) {
-      // With "ssyncd -d", also write the reason to standard error, which the launching process
-      // shows to the operator.
+      // This daemon was started in the background by "ssyncd -d". Also write the error to standard
+      // error, so that the waiting parent process can show it to the operator.
       printError("ssyncd: " + reason);
     }
     return exit;

@@ -15,9 +15,13 @@ import java.util.function.Predicate;
 record ReopenAfterReloadPredicate(Collection<String> changedKeys) implements Predicate<Feed> {
   /**
    * Matches the configuration keys that can change without reopening the connection to Pound or the
-   * kernel. These keys end in {@code enabled}, {@code materialise} or {@code materialise-interval}.
-   * ("Materialise" is the configuration's word for a standby continuously writing replicated
-   * records to its own Pound or kernel.)
+   * kernel:
+   *
+   * <ul>
+   *   <li>{@code enabled};
+   *   <li>{@code materialise} and {@code materialise-interval}, which control whether and how often
+   *       a standby writes replicated records to its own Pound or kernel.
+   * </ul>
    */
   private static final String KEYS_WITHOUT_REOPEN = ".*\\.(materialise(-interval)?|enabled)";
 

@@ -22,10 +22,10 @@ public final class Services {
   private Services() {}
 
   /**
-   * Registers an additional service. A program that embeds the daemon must call this method before
-   * the daemon starts.
+   * Registers the factory of an additional replicated service. A program that embeds the daemon
+   * must call this method before the daemon starts.
    *
-   * @param service creates the service, or returns empty if the settings do not enable the service
+   * @param service the factory; it returns empty if the settings do not enable the service
    */
   public static void add(Function<Settings, Optional<ClusterService>> service) {
     ALL.add(service);

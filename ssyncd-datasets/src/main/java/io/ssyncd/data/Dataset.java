@@ -54,8 +54,10 @@ public record Dataset(
   }
 
   /**
-   * Returns whether {@code path} is at or below one of the configured {@link #unreplicatedPaths}
-   * paths. Those paths are relative to {@code directory}.
+   * Returns whether the configuration lists {@code path}, or one of its parent directories, in
+   * {@link #unreplicatedPaths}.
+   *
+   * @param directory the dataset's top directory, to which the configured paths are relative
    */
   public boolean isConfiguredAsUnreplicated(String directory, String path) {
     return unreplicatedPaths.stream()

@@ -12,8 +12,8 @@ public interface DatasetApplicationControl {
   boolean haveApplicationsStopped();
 
   /**
-   * Signals that a dataset has gone live on this member in a new leadership term, so the
-   * applications may start.
+   * Signals that the named dataset has become writable on this member after an election, so the
+   * applications that write to it may start.
    */
   void onDatasetLive(String set);
 }

@@ -22,9 +22,10 @@ import org.jspecify.annotations.Nullable;
  */
 public interface DatasetDriver {
   /**
-   * Signals the start of a periodic replication cycle or of a request. From now on, the driver may
-   * briefly cache its snapshot listings, until it changes the disk or this method is called again.
-   * Before the first call, nothing is cached.
+   * Called at the start of each periodic replication cycle and each request, so that the driver
+   * reads its list of snapshots from disk again. The driver may then briefly cache the list, until
+   * it changes the disk itself or this method is called again. Nothing is cached before the first
+   * call.
    */
   default void beginReplicationCycle() {}
 
@@ -35,14 +36,18 @@ public interface DatasetDriver {
   void checkHostRequirements() throws IOException;
 
   /**
-   * Creates the location for replicas if needed, and completes or undoes interrupted operations.
+   * Completes or undoes disk operations that a crash or an error interrupted. Also creates the
+   * location for replicas if it is missing.
+   *
+   * @param epoch the number of the current leadership, used to name any conflicting data that is
+   *     kept for the operator
    */
   void recoverInterruptedOperations(long epoch) throws IOException;
 
   /**
-   * Returns the ZFS GUID or btrfs UUID of the dataset at the location that applications use. A
-   * dataset that is being moved to or from that location also counts. Returns null if there is no
-   * such dataset.
+   * Returns the ZFS GUID or btrfs UUID of the dataset at the writable location (where applications
+   * use the data), or null if there is none. A dataset that is halfway through a move to or from
+   * that location is reported too.
    */
   @Nullable String liveDatasetId() throws IOException;
 
@@ -50,9 +55,12 @@ public interface DatasetDriver {
   List<DatasetSnapshot> snapshots() throws IOException;
 
   /**
-   * Starts using the existing dataset at the location that applications use as the source of
-   * replication. It takes precedence over any replica on this host. Returns the dataset's ZFS GUID
-   * or btrfs UUID.
+   * Makes the data that already exists at the writable location (where applications use it) the
+   * source of replication. That data takes precedence over any replica on this host.
+   *
+   * @param epoch the number of the current leadership, used to name any conflicting data that is
+   *     kept for the operator
+   * @return the dataset's ZFS GUID or btrfs UUID
    */
   String adoptExistingDataAsLiveDataset(long epoch) throws IOException;
 
@@ -70,36 +78,50 @@ public interface DatasetDriver {
   long takeSnapshot(GenerationName name, @Nullable GenerationName base) throws IOException;
 
   /**
-   * Makes the writable dataset inaccessible to applications. If its location holds some other data
-   * instead, that data is moved away and kept for the operator. Fails with {@link
+   * Makes the writable dataset inaccessible to applications. If unrelated data is at the dataset's
+   * location instead, that data is moved away and kept for the operator. Fails with {@link
    * DatasetException.FailureReason#BUSY} if the dataset is in use.
+   *
+   * @param epoch the number of the current leadership, used to name the data that is kept
    */
   void takeOffline(long epoch) throws IOException;
 
   /**
    * Turns the formerly writable dataset into this member's read-only replica. The caller must first
    * call {@link #takeOffline} and take a snapshot that contains all data.
+   *
+   * @param epoch the number of the current leadership, used to name any conflicting data that is
+   *     kept for the operator
    */
   void convertToReplica(long epoch) throws IOException;
 
   /**
-   * Rolls the replica back to a generation (snapshot), and moves all later data into a preserved
-   * copy.
+   * Rolls the replica back to a snapshot. The later data is not deleted, but moved into a separate
+   * copy for the operator (a "preserved copy").
    *
-   * @param targetSnapshot the generation to return to, or null to move the entire replica into a
-   *     preserved copy
+   * @param targetSnapshot the snapshot to return to, or null to move the entire replica into that
+   *     copy
+   * @param epoch the number of the current leadership, used to name that copy
    */
   void rollBackReplica(@Nullable GenerationName targetSnapshot, long epoch) throws IOException;
 
   /**
-   * Prepares to make the replica's newest snapshot writable for applications. Returns the ID that
-   * {@link #liveDatasetId} will report after {@link #makeAvailableToApplications}.
+   * Prepares to turn the replica's newest snapshot into the writable dataset. {@link
+   * #makeAvailableToApplications} completes the change.
+   *
+   * @param epoch the number of the current leadership, used to name any conflicting data that is
+   *     kept for the operator
+   * @return the ZFS GUID or btrfs UUID that the writable dataset will have; see {@link
+   *     #liveDatasetId}
    */
   String prepareToPromoteReplica(GenerationName newest, long epoch) throws IOException;
 
   /**
    * Moves the dataset to the location that applications use, and verifies that it is accessible
    * there. Call this after {@link #prepareToPromoteReplica}, or to undo {@link #takeOffline}.
+   *
+   * @param epoch the number of the current leadership, used to name any conflicting data that is
+   *     kept for the operator
    */
   void makeAvailableToApplications(long epoch) throws IOException;
 
@@ -110,7 +132,11 @@ public interface DatasetDriver {
   SnapshotOffer offerSnapshotForTransfer(GenerationName name) throws IOException;
 
   /**
-   * Updates the local replica to the given generation (snapshot) by pulling it from another member.
+   * Updates the local replica by pulling the named snapshot from another member.
+   *
+   * @param from supplies the snapshot's data
+   * @param epoch the number of the current leadership, used to name any conflicting data that is
+   *     kept for the operator
    */
   void pullSnapshot(GenerationName name, SnapshotOffer from, long epoch) throws IOException;
 
@@ -136,19 +162,24 @@ public interface DatasetDriver {
   DiskStatus diskStatus() throws IOException;
 
   /**
-   * Destroys data that was set aside for the operator, given its name from {@link
-   * DiskStatus#preservedCopies}. Returns the names of the datasets, snapshots and subvolumes that
-   * held the data.
+   * Destroys a preserved copy, which is conflicting data that ssyncd kept for the operator instead
+   * of overwriting it.
+   *
+   * @param copyName one of {@link DiskStatus#preservedCopies}
+   * @return the names of the datasets, snapshots and subvolumes that were destroyed, or would be in
+   *     a dry run
    */
   List<String> dropPreservedCopy(String copyName, boolean dryRun) throws IOException;
 
   /**
-   * The state of a dataset's disk.
+   * The state of a dataset's disk. A preserved copy is conflicting data that ssyncd keeps for the
+   * operator instead of overwriting it.
    *
    * @param preservedCopies the names of the preserved copies in {@link Dataset#replicaLocation}
-   * @param unreplicatedPaths the subvolumes and mount points below the live dataset, which
+   * @param unreplicatedPaths the subvolumes and mount points below the writable dataset, which
    *     snapshots do not include; omits those in {@link Dataset#unreplicatedPaths}
-   * @param supportsBookmarks whether an incremental transfer can start at a destroyed snapshot
+   * @param supportsBookmarks whether the file system has ZFS bookmarks, which let an incremental
+   *     transfer start at a destroyed snapshot
    * @param strayPaths the paths whose files {@link #makeAvailableToApplications} would move into a
    *     preserved copy
    * @param promotionBlockers the reasons why {@link #makeAvailableToApplications} would fail

@@ -8,16 +8,17 @@ import org.jspecify.annotations.Nullable;
  * The status of a dataset. The last four components are local to this host; the others describe the
  * cluster.
  *
- * @param liveMember the member on which the dataset is live according to the Raft log; null before
- *     {@link Datasets#startReplication}
- * @param serving whether that member is reachable and confirms that the dataset is live
+ * @param liveMember the member on which the dataset is writable according to the Raft log; null
+ *     before {@link Datasets#startReplication}
+ * @param serving whether that member is reachable and confirms that the dataset is writable
  * @param failingMembers the reachable members whose last operation failed; their recorded state may
  *     be outdated
- * @param origin a description of how the dataset went live; may be empty
- * @param generations the retained generations, oldest first
+ * @param origin a description of how the dataset became writable on that member, such as by a
+ *     failover; may be empty
+ * @param generations the retained snapshots, oldest first
  * @param replicas the replicas of all other balancers, by member name
- * @param preservedCopies this host's preserved copies, which {@link Datasets#dropPreservedCopy}
- *     accepts
+ * @param preservedCopies the names of the copies of conflicting data that this host keeps for the
+ *     operator; see {@link Datasets#dropPreservedCopy}
  * @param freeBytes the free space in this host's pool; -1 if unknown
  * @param pulledBytes the bytes that this daemon has received
  * @param failures the number of this daemon's failed replication cycles
@@ -38,11 +39,11 @@ public record DatasetStatus(
   /**
    * The status of one member's replica.
    *
-   * @param generation its newest complete generation; null if it has none
-   * @param timeSinceInSync the time since the replica was last known to equal the live dataset,
-   *     which bounds the data loss of a failover; null if it has no generation
-   * @param bytesBehind the approximate number of bytes written between its generation and the
-   *     newest one
+   * @param generation the name of the replica's newest complete snapshot; null if it has none
+   * @param timeSinceInSync the time since the replica was last known to equal the leader's writable
+   *     dataset, which bounds the data loss of a failover; null if the replica has no snapshot
+   * @param bytesBehind the approximate number of bytes written between the replica's snapshot and
+   *     the leader's newest one
    */
   public record Replica(
       String member,

@@ -17,26 +17,32 @@ public interface Datasets extends AutoCloseable {
   List<Warning> warnings();
 
   /**
-   * Starts replicating a dataset by taking its first snapshot at the location that applications
-   * use. This member must be the leader.
+   * Starts replicating a dataset. The data that applications use on this member becomes the first
+   * snapshot. This member must be the leader.
    *
-   * @param force whether to restart a dataset that is already replicated; the other members then
-   *     set their existing replicas aside for the operator
+   * @param set the dataset's name
+   * @param force whether to start over if the dataset is already replicated; the other members then
+   *     keep their old replicas as separate copies for the operator
    */
   Generation startReplication(String set, boolean force) throws IOException;
 
   /**
-   * Makes the leader take a snapshot now if the dataset has changed, and returns the newest
-   * generation. Works on any balancer.
+   * Makes the leader take a snapshot of the named dataset now, if the data has changed. Returns the
+   * newest snapshot. May be called on any balancer.
    */
   Generation takeSnapshot(String set) throws IOException;
 
-  /** Updates this member's replica to the newest generation now, and returns that generation. */
+  /**
+   * Updates this member's replica of the named dataset to the newest snapshot now, and returns that
+   * snapshot.
+   */
   Generation updateLocalReplica(String set) throws IOException;
 
   /**
-   * Destroys a preserved copy listed in {@link DatasetStatus#preservedCopies}.
+   * Destroys a preserved copy, which is conflicting data that ssyncd kept for the operator instead
+   * of overwriting it.
    *
+   * @param name one of {@link DatasetStatus#preservedCopies}
    * @return the datasets or paths that were destroyed, or would be in a dry run
    */
   List<String> dropPreservedCopy(String name, boolean dryRun) throws IOException;

@@ -31,10 +31,11 @@ public interface SnapshotOffer {
   void writeSendStream(StreamRequest request, OutputStream to) throws IOException;
 
   /**
-   * One ZFS dataset, or the btrfs subvolume, of a replicated dataset.
+   * One part of a snapshot that is offered for transfer. With ZFS, the top dataset and each child
+   * dataset are separate parts. With btrfs, the subvolume is the only part.
    *
    * @param path the path below the top dataset: empty, or such as {@code /a/deep}
-   * @param id the ID of this part's snapshot in the offered generation
+   * @param id the ID of this part's snapshot
    * @param incrementalBaseIds the IDs of the earlier snapshots at which an incremental transfer can
    *     start
    * @param properties the properties to set on the replica

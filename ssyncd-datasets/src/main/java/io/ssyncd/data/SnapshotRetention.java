@@ -15,9 +15,9 @@ public record SnapshotRetention(int seconds, int minutes, int hours, int days) {
   public static final int MAX_GENERATIONS = 64;
 
   /**
-   * Returns the generations to keep, which always include the newest.
+   * Returns the names of the snapshots that this policy keeps. The newest snapshot is always kept.
    *
-   * @param all the candidates, oldest first
+   * @param all the existing snapshots, oldest first
    */
   public Set<GenerationName> selectRetained(List<Generation> all) {
     Set<GenerationName> retained = new HashSet<>();

@@ -170,9 +170,7 @@ public interface LocalTree extends AutoCloseable {
    */
   long resumeInterruptedInstall() throws IOException;
 
-  /**
-   * Records the current contents of files that are still being edited in the {@link EditHistory}.
-   */
+  /** Adds the current content of each locally edited file to the {@link EditHistory}. */
   void recordEditHistory() throws IOException, RefusedException;
 
   /**
@@ -182,11 +180,12 @@ public interface LocalTree extends AutoCloseable {
   List<DisplacedEdit> displacedEdits() throws IOException;
 
   /**
-   * Deletes each conflict copy (a backup of an overwritten local edit) whose content the given
-   * version has at the same path. The version must have been rolled out successfully.
+   * Deletes the conflict copies (backups of overwritten local edits) that {@code version} has made
+   * redundant, because it has the same content at the same path. That version must have been rolled
+   * out successfully.
    *
-   * <p>A copy is kept if the edit was made on top of a newer version, because the user may have
-   * reverted the file deliberately.
+   * <p>A copy is kept if the user made the edit while a version newer than {@code version} was
+   * installed. The user may then have restored the older content deliberately.
    *
    * @return false if a copy is still open for writing; the caller must then retry
    */

@@ -104,8 +104,8 @@ public final class ThreeWayMerge {
   }
 
   /**
-   * Returns a copy of the entry {@code content} that has the owner, group and mode of the entry
-   * {@code access}.
+   * Returns a copy of {@code contentSource} that has the owner, group and mode of {@code
+   * ownerAndModeSource}.
    *
    * @param modeBitsToClear the permission bits to clear, because the local or the incoming change
    *     has removed them

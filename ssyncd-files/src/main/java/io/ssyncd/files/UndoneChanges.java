@@ -56,10 +56,10 @@ public final class UndoneChanges {
     boolean lostOwner = !wanted.owner().equals(now.owner());
     boolean lostGroup = !wanted.group().equals(now.group());
     if (before == null || before.type() != wanted.type()) {
-      // A user created this path locally. If the installation overwrote its content, return false,
-      // because the backup of that file also preserves its owner and mode. Otherwise return whether
-      // the owner, group or mode was changed. Permissions removed from group or others do not
-      // count, because the three-way merge removes those deliberately.
+      // A user created this path locally. If the installation replaced its content, return false,
+      // because the file's backup also preserves its owner and mode. Otherwise return whether the
+      // installation changed its owner, group or mode. Ignore permissions that were removed from
+      // group or others, because the three-way merge removes those deliberately.
       return ThreeWayMerge.hasSameContent(wanted, now)
           && (lostOwner || lostGroup || (lostBits & (OWNER_BITS | now.mode())) != 0);
     }

@@ -114,10 +114,12 @@ public sealed interface Entry {
   }
 
   /**
-   * One step of a purge, which permanently erases a client's records, also from the log on disk. A
-   * purge consists of deletes, then padding, then a final entry at which every member takes a
-   * snapshot. The padding rolls the log over to a new segment, so that the snapshot can delete the
-   * segments with the purged data.
+   * One step of a purge, which permanently erases a client's records from the replicated state and
+   * from the Raft log on disk.
+   *
+   * <p>A purge first deletes the records. It then appends padding until the log starts a new
+   * segment. At the final entry, every member takes a snapshot, so that log compaction deletes the
+   * old segments that contain the records.
    *
    * @param deletes the records to delete, at most {@link EntryCodec#MAX_MUTATIONS}
    * @param padding the number of zero bytes after the deletes

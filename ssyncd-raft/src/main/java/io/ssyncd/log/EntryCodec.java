@@ -66,9 +66,10 @@ public final class EntryCodec {
   public static final int VERSION_WITH_FORMS = 2;
 
   /**
-   * The lowest of the one-byte codes that identify additional state machines, such as the one for
-   * file sets. Lower codes identify record kinds. Both share one range, because a log entry's
-   * header lists them together as the features that a member needs to apply the entry.
+   * The lowest code for an additional state machine, such as the one for file sets. Codes below
+   * this value identify record kinds, such as Pound sessions. The two ranges must not overlap,
+   * because a log entry's header has a single list of the codes that a member must support to apply
+   * the entry.
    */
   public static final int FIRST_SERVICE = 128;
 

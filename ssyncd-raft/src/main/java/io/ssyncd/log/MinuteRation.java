@@ -29,10 +29,11 @@ public final class MinuteRation {
   }
 
   /**
-   * Returns whether to log the message for an event, as the number of messages suppressed since the
-   * last logged one, or empty if this message must be suppressed too. Each call records one event.
+   * Records one event, and decides whether its message may be logged.
    *
    * @param nowNanos the current {@link System#nanoTime}
+   * @return empty if the message must be suppressed; otherwise the number of messages suppressed
+   *     since the last logged one
    */
   public synchronized OptionalLong toSay(long nowNanos) {
     if (!windowStarted || nowNanos - windowStartNanos >= MINUTE.toNanos()) {

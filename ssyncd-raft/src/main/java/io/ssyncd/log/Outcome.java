@@ -10,8 +10,8 @@ public enum Outcome {
   /** The entry had already been applied, so it was ignored. */
   DUPLICATE(2),
   /**
-   * The batch was ignored because its proposer is no longer the leader that may commit records, or
-   * because it belongs to an earlier leadership period (epoch).
+   * The batch of record changes was ignored, because a newer leadership period (epoch) has begun or
+   * its proposer is not the leader of the current one.
    */
   STALE_EPOCH(3),
   /**

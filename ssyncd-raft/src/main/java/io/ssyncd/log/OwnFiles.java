@@ -116,8 +116,13 @@ public final class OwnFiles {
   }
 
   /**
-   * Returns whether other users appear to use the directory: it has the sticky bit, a file of
-   * another non-root user, or a subdirectory or socket that others can access.
+   * Returns whether other users appear to use the directory. That is the case if:
+   *
+   * <ul>
+   *   <li>the directory has the sticky bit; or
+   *   <li>it contains a file that belongs to neither the directory's owner nor root; or
+   *   <li>it contains a subdirectory or socket that other users can access.
+   * </ul>
    */
   private static boolean isSharedWithOtherUsers(Path directory) throws IOException {
     Object owner = Files.getAttribute(directory, "unix:uid");

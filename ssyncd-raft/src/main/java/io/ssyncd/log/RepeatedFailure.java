@@ -19,11 +19,11 @@ public final class RepeatedFailure {
   public RepeatedFailure() {}
 
   /**
-   * Returns whether to log a failure, as the number of failures to report, or 0 if the message must
-   * be suppressed. Each call records one failure.
+   * Records one failure, and decides whether it may be logged.
    *
    * @param nowNanos the current {@link System#nanoTime}
-   * @return 0, or the number of failures since the last logged one, including this one
+   * @return 0 if the message must be suppressed; otherwise the number of failures since the last
+   *     logged one, including this one
    */
   public synchronized long toSay(long nowNanos) {
     failuresSinceLogged++;

@@ -44,8 +44,8 @@ public interface ClusterLink {
   void publish(Bytes statusMessage);
 
   /**
-   * Returns the latest status message that this cluster service published on each other member, by
-   * member name. Members without a message are omitted.
+   * Returns, by member name, the latest status message that this service's instance on each other
+   * member sent with {@link #publish}. Members that have sent none are omitted.
    */
   SortedMap<String, Bytes> notices();
 
@@ -56,8 +56,9 @@ public interface ClusterLink {
   Optional<String> host(String member);
 
   /**
-   * Returns whether this member believes that it is the Raft leader, even if its promotion is
-   * incomplete. The result may be stale, because another member may already have been elected.
+   * Returns whether this member believes that it is the Raft leader, even if it has not finished
+   * restoring the replicated records to its proxy and kernel. The result may be stale, because
+   * another member may already have been elected.
    */
   boolean leads();
 

@@ -75,8 +75,8 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
   }
 
   /**
-   * Called before a leadership transfer on the member that received the {@link SyncNode#transfer}
-   * call. A failed stage cancels the transfer.
+   * Called before leadership is transferred to {@code successor}, on the member where {@link
+   * SyncNode#transfer} was called. If the returned stage fails, the transfer is cancelled.
    */
   default CompletionStage<Void> beforeTransfer(String successor) {
     return CompletableFuture.completedFuture(null);

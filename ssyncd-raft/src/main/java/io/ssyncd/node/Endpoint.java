@@ -151,11 +151,11 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   default void compare(TableView table) {}
 
   /**
-   * Returns the encoded list of the backends and other parts of the local proxy that an operator
-   * has enabled or disabled. The list is sent to the other members, so that the next leader can
-   * apply the same settings. Only endpoints interpret the encoding. Never blocks.
+   * Returns which backends and other parts of the local proxy an operator has enabled or disabled,
+   * in an encoding that only endpoints interpret. The result is sent to the other members, so that
+   * the next leader can enable and disable the same parts. Never blocks.
    *
-   * @return empty if the settings are unknown
+   * @return empty if this information is unknown
    */
   default Optional<Bytes> maintenance() {
     return Optional.empty();

@@ -21,7 +21,7 @@ public interface EndpointFactory {
    * Opens the endpoint for a farm or a group of tables or maps, without waiting for the proxy or
    * kernel.
    *
-   * @throws IllegalArgumentException if the feed cannot exist on this host
+   * @throws IllegalArgumentException if that farm or group cannot exist on this host
    */
   Endpoint open(Feed feed);
 
@@ -86,9 +86,11 @@ public interface EndpointFactory {
   }
 
   /**
-   * Describes the group that a record belongs to, such as a session's Pound service, using only the
-   * replicated key. Record counts are displayed and sorted by group. This method is the fallback
-   * for when {@link HostRecords#part} does not find the group in this host's configuration.
+   * Returns display fields for the group under which a record is counted in command output, such as
+   * a session's Pound service. The counts are sorted by these fields.
+   *
+   * <p>This method uses only the replicated key. It is called if {@link HostRecords#part} cannot
+   * find the group in this host's configuration.
    */
   default Fields partOf(SessionKey key) {
     return Fields.NONE;

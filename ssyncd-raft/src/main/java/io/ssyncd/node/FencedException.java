@@ -9,7 +9,9 @@ package io.ssyncd.node;
 public final class FencedException extends Exception {
   private static final long serialVersionUID = 1L;
 
-  /** Creates an exception whose message describes the progress of the aborted write. */
+  /**
+   * @param message describes how far the write got before it was aborted
+   */
   public FencedException(String message) {
     super(message);
   }

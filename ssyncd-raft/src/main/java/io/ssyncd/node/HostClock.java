@@ -124,9 +124,9 @@ public final class HostClock {
   }
 
   /**
-   * Returns the cluster time in milliseconds since 1970, which is the local wall-clock time minus
-   * its {@linkplain #aheadOfClusterTimeMillis error}. A step of one member's clock does not change
-   * the cluster time.
+   * Returns the cluster time, which approximates the median of all members' wall clocks, in
+   * milliseconds since 1970. It is computed as the local wall-clock time minus {@link
+   * #aheadOfClusterTimeMillis}. A step of one member's clock does not change the cluster time.
    */
   public synchronized long clusterTimeMillis() {
     long wall = millis();
@@ -134,12 +134,12 @@ public final class HostClock {
   }
 
   /**
-   * Returns how many milliseconds this host's wall clock is ahead of the median of all members'
-   * clocks. The result is rounded to whole seconds, and is zero while the clocks agree within
-   * {@link #LEAST_JUMP}.
+   * Returns how many milliseconds this host's wall clock is ahead of the cluster time, which is the
+   * median of all members' clocks. The result is rounded to whole seconds, and is zero while the
+   * clocks agree within {@link #LEAST_JUMP}.
    *
-   * <p>If no other member's clock is known, only a backward step of this host's clock counts as an
-   * error, and gives a negative result (see {@link #behindMillis}).
+   * <p>If no other member's clock is known, the result is {@link #behindMillis} negated. It is then
+   * zero unless this host's clock was stepped backwards.
    */
   public synchronized long aheadOfClusterTimeMillis() {
     long unused = millis();
@@ -190,8 +190,9 @@ public final class HostClock {
     List<Long> clocks = new ArrayList<>(peerClockOffsetsMs);
     clocks.add(wallMinusMonotonicMs);
     if (clocks.size() % 2 == 0) {
-      // An even number of clocks, as in a two-member cluster, has no middle value. Add one more
-      // clock as a tie-breaker: this host's wall clock with all detected steps undone.
+      // An even number of clocks, as in a two-member cluster, has no middle value. As a
+      // tie-breaker, add the time that this host's wall clock would show if it had never been
+      // stepped.
       clocks.add(wallMinusMonotonicMs - netStepsMs);
     }
     Collections.sort(clocks);

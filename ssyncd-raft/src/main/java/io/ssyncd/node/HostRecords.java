@@ -34,11 +34,13 @@ public interface HostRecords {
   }
 
   /**
-   * Converts a key from the local proxy or kernel into the form that the cluster replicates, which
-   * is the reverse of {@link #here(SessionKey)}. For example, Pound identifies a service by its
-   * position in the configuration file. Once all members support it, the cluster instead uses a
-   * label, which is an identifier that does not depend on that position. Returns empty if the key
-   * is unknown locally or needs no conversion.
+   * Converts a key from the local proxy or kernel into the form that the cluster replicates. This
+   * is the reverse of {@link #here(SessionKey)}. Returns empty if the key is unknown locally or
+   * needs no conversion.
+   *
+   * <p>For example, Pound identifies a service by its position in the configuration file. This
+   * method replaces the position with an identifier that is independent of the order of the
+   * services, provided that all members support such identifiers.
    */
   default Optional<SessionKey> kept(SessionKey local) {
     return Optional.empty();

@@ -26,8 +26,8 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
   public static final String VIP = "vip";
 
   /**
-   * The name of the readiness entry, in {@link #subjects}, that marks a daemon as starting, delayed
-   * or stuck. The entry is present only while the daemon cannot run its normal readiness checks.
+   * The key in {@link #subjects} that is present only while the daemon cannot run its normal
+   * readiness checks, because it is starting, delayed or stuck.
    */
   public static final String DAEMON = "daemon";
 
@@ -35,9 +35,9 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
   public static final String MAINTENANCE = "maintenance";
 
   /**
-   * The name of the readiness entry, in {@link #subjects}, for cluster faults that only this member
-   * can detect, such as a broken link to another member. A different leader would not fix these
-   * faults, so they do not affect the choice of leader.
+   * The key in {@link #subjects} for cluster faults that only this member can detect, such as a
+   * broken connection to another member. Changing the leader would not fix these faults, so they do
+   * not affect the choice of leader.
    */
   public static final String CLUSTER = "cluster";
 

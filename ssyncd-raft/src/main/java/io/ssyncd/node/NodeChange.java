@@ -4,8 +4,8 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An event that reports that a member has gained or lost its quorum, or has entered another {@link
- * NodeState} (a step between follower and serving leader).
+ * An event that reports that a member has gained or lost its quorum, or has changed its {@link
+ * NodeState}, for example from follower to newly elected leader.
  *
  * @param what the type of change
  * @param state the current state
@@ -31,8 +31,8 @@ public record NodeChange(
   /** The type of a {@link NodeChange} event. */
   public enum What {
     /**
-     * The member entered another {@link NodeState}, which is a step between follower and serving
-     * leader. This event is also sent for the initial state.
+     * The member changed its {@link NodeState}, for example from follower to newly elected leader.
+     * This event is also sent for the initial state.
      */
     STATE,
     /** No quorum has been reachable for longer than an election normally takes. */
@@ -45,8 +45,8 @@ public record NodeChange(
   @FunctionalInterface
   public interface Listener {
     /**
-     * Called when the member gains or loses its quorum, or enters another {@link NodeState} (a step
-     * between follower and serving leader).
+     * Called when the member gains or loses its quorum, or changes its {@link NodeState}, for
+     * example from follower to newly elected leader.
      */
     void changed(NodeChange change);
   }

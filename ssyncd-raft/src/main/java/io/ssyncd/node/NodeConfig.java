@@ -175,8 +175,8 @@ public record NodeConfig(
     }
 
     /**
-     * Returns the minimum interval between two standby sync writes (a follower's writes to its own
-     * proxy or kernel) to the same farm or group of the given record kind. The default is one
+     * Returns the minimum time that a follower waits between two writes of replicated records to
+     * the same farm, or group of tables or maps, of the given record kind. The default is one
      * second.
      */
     public Duration pause(Kind kind) {
@@ -281,7 +281,9 @@ public record NodeConfig(
      * receive the VIP if no other node has a higher priority.
      */
     PRIORITY,
-    /** The node refuses the VIP while it is not ready. */
+    /**
+     * While the node is not ready to serve, it refuses the VIP, even if no other node can take it.
+     */
     STRICT
   }
 

@@ -1,8 +1,9 @@
 package io.ssyncd.node;
 
 /**
- * The states through which a member passes during promotion to leader, in order. The ordinals are
- * exported as a metric, and the names are part of the {@code status -o json} contract.
+ * The states through which a member passes, in order, as it goes from follower to a leader that
+ * serves clients, and then steps down. The ordinals are exported as a metric, and the names appear
+ * in {@code status -o json}, so both must stay stable.
  */
 public enum NodeState {
   /** The member is not the leader, and only applies the replicated log. */

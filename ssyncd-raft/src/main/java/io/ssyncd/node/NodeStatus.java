@@ -57,10 +57,7 @@ public record NodeStatus(
     List<Warning> warnings,
     List<String> awaited) {
 
-  /**
-   * Creates a status whose {@link #awaited} list is empty, which means that no member blocks a
-   * cluster upgrade.
-   */
+  /** Creates a status in which no member blocks a cluster upgrade, so {@link #awaited} is empty. */
   public NodeStatus(
       String node,
       String role,

@@ -103,9 +103,8 @@ public record Readiness(
   }
 
   /**
-   * Creates a readiness result for a member to which a failover would have the given impact. The
-   * result has no backlog of unwritten records. It is reported as a fault, and not as a limitation
-   * that the operator configured on purpose.
+   * Creates the readiness of a member with a fault that would have the given impact on a failover.
+   * {@link #backlog} is 0 and {@link #deliberate} is false.
    */
   public static Readiness of(Impact impact, String reason) {
     return new Readiness(impact, reason, 0, Duration.ZERO, /* deliberate= */ false);

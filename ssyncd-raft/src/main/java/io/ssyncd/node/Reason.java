@@ -21,11 +21,15 @@ public enum Reason {
   /** The session's backend does not exist in this host's configuration of the Pound service. */
   UNKNOWN_BACKEND,
   /**
-   * A session stores its backend's address and position in the Pound service. On this host, the
-   * backend at that position has a different address.
+   * The session's backend has a different address on this host. A session stores both the backend's
+   * address and its position in the Pound service's list of backends, and the local backend at that
+   * position does not have that address.
    */
   ADDRESS_CHANGED,
-  /** The backend is disabled, but Pound would still send the session's traffic to it. */
+  /**
+   * The session's backend is disabled in Pound's configuration. The session is not written, because
+   * Pound would then send the client to that backend even though it is disabled.
+   */
   DISABLED_BACKEND,
   /** The session key is too long for a frame of Pound's sync protocol. */
   KEY_SIZE,

@@ -29,9 +29,8 @@ public abstract class RecordImport implements Intake, AutoCloseable {
   public abstract TableView table();
 
   /**
-   * Does nothing. Other {@link Intake} implementations use this method to learn that the local
-   * proxy has restarted and needs its sessions restored. Imported records do not come from a local
-   * proxy, so that case cannot occur here.
+   * Does nothing. {@link Intake} declares this method for reporting that the local proxy has
+   * restarted, but imported records do not come from a local proxy.
    */
   @Override
   public void replaced() {}

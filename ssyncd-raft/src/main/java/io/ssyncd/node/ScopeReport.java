@@ -71,10 +71,15 @@ public record ScopeReport(
   }
 
   /**
-   * Returns how many records are missing on this host after the write, as a map from cause to
-   * count. A cause is the name of a {@linkplain Reason#isFaultOfHost problem on this host} that
-   * prevented a write, such as {@code table-full}. The additional cause {@code mismatched} counts
-   * the records that were written, but were absent or different when read back.
+   * Returns the number of records that the write failed to restore on this host, by cause. A key is
+   * one of the following:
+   *
+   * <ul>
+   *   <li>The name of a {@linkplain Reason#isFaultOfHost problem on this host} that prevented
+   *       writing the records, such as {@code table-full}.
+   *   <li>{@code mismatched}, for records that were written but were absent or different when read
+   *       back.
+   * </ul>
    */
   public SortedMap<String, Long> missing() {
     SortedMap<String, Long> missing = new TreeMap<>();

@@ -23,27 +23,28 @@ public interface SessionSink {
    * Brings Pound or the kernel up to date: reads the current records, writes the missing or
    * outdated ones, and reads them back.
    *
-   * @param order the parameters of the write, including the records and the abort condition (fence)
+   * @param order the records to write, the write options, and a check of whether the write may
+   *     continue
    * @return a report for each requested farm, table or map, and for any other that needed changes
-   * @throws IOException if the destination is unreachable or stops responding; its contents are
-   *     then unknown, and the message names it
-   * @throws FencedException if the order's fence became invalid during the write, for example
-   *     because leadership was lost
+   * @throws IOException if the destination is unreachable or stops responding. Its contents are
+   *     then unknown. The exception's message names the destination.
+   * @throws FencedException if the write was aborted because it was no longer permitted, for
+   *     example after a loss of leadership
    */
   List<ScopeReport> write(WriteOrder order)
       throws IOException, InterruptedException, FencedException;
 
   /**
-   * Writes sessions to the local proxy after they were created on another load balancer and the
-   * leader has added them to the replicated state. By default, this method calls {@link #write} for
+   * Writes sessions that another load balancer created and forwarded to the leader. The leader has
+   * already added them to the replicated state. By default, this method calls {@link #write} for
    * the affected farms, tables or maps.
    *
-   * <p>The local proxy may be serving clients during the write. The sink must therefore not lose
-   * new local changes or overwrite newer local records.
+   * <p>The local proxy may be serving clients during the write. The implementation must therefore
+   * not lose new local changes or overwrite newer local records.
    *
    * @param order the write parameters for the affected farms, tables or maps, as created by {@link
    *     WriteOrder#ofStandbySyncToLiveProxy}
-   * @param records the current replicated values of the added sessions
+   * @param records the forwarded sessions, with their current values in the replicated state
    */
   default void writeForwardedRecords(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {

@@ -86,10 +86,10 @@ public interface SessionSource {
   }
 
   /**
-   * Returns the number of local records that already existed when this member became leader, and
-   * that are not replicated for that reason. Depending on settings such as {@code http.adopt}, such
-   * a record is replicated only after its client sends another request. Returns 0 while the source
-   * is stopped. Never blocks.
+   * Returns the number of local records that are not replicated because they already existed when
+   * this member became leader. With a setting such as {@code http.adopt = never}, a new leader
+   * replicates an existing record only when its client sends another request. Returns 0 while the
+   * source is stopped. Never blocks.
    */
   default long notAdopted() {
     return 0;

@@ -4,16 +4,21 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 
 /**
- * Accepts the records, such as sticky sessions, that clients create or use on this host while it is
- * not the serving leader. The records are forwarded to the leader, which merges them into the
- * replicated state. Deletions are not supported. Thread-safe; never blocks.
+ * The queue for records, such as sticky sessions, that clients create or use on this host while
+ * another member leads. The records are forwarded to the leader, which merges them into the
+ * replicated state. Deletions cannot be forwarded. Thread-safe; never blocks.
  */
 public interface StandbyIntake {
   /**
    * Queues a record for forwarding to the leader, replacing any queued record with the same key.
-   * The record is discarded if another host held the VIP, if the replicated record is at least as
-   * new, if an operator has cleared or purged the record since its last use, or if the queue is
-   * full.
+   * The record is discarded in any of these cases:
+   *
+   * <ul>
+   *   <li>Another host held the VIP when the client used the record.
+   *   <li>The replicated record is at least as new.
+   *   <li>An operator has cleared or purged the record since its last use.
+   *   <li>The queue is full.
+   * </ul>
    */
   void offer(SessionRecord record);
 

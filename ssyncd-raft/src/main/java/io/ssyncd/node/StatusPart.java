@@ -3,8 +3,9 @@ package io.ssyncd.node;
 import java.util.List;
 
 /**
- * An additional component whose warnings and queues appear in the member's status. Methods may be
- * called from any thread and must not block.
+ * A component outside {@link SyncNode}, such as the daemon's control sockets, that adds its
+ * warnings and queue statistics to the member's status. Methods may be called from any thread and
+ * must not block.
  */
 public interface StatusPart {
   /** Returns the component's current warnings. */

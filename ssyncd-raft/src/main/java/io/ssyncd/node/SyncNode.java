@@ -161,8 +161,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns the Raft log's counters of exceeded limits and rejected unauthenticated peers, by name.
-   * Never blocks.
+   * Returns the Raft log's event counters by name. They count how often a limit was exceeded, and
+   * how often a peer was rejected because it did not authenticate. Never blocks.
    */
   public Map<String, Long> counters() {
     return raft.counters();
@@ -269,7 +269,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Saves a consistent snapshot of the replicated state after a read barrier. Blocks.
+   * Saves a consistent snapshot of the replicated state. First blocks until this member has applied
+   * every log entry that was committed before the call.
    *
    * @param to receives the bytes of a {@link SavedTable}; flushed, but not closed
    * @return the header of the snapshot
@@ -379,7 +380,10 @@ public final class SyncNode implements AutoCloseable {
     return found;
   }
 
-  /** Returns the VIP, last contact, version and uptime of each member. Never blocks. */
+  /**
+   * Returns, for each member, whether it holds the VIP, the time since its last response, its
+   * ssyncd version and its uptime. Never blocks.
+   */
   public List<NodeStatus.MemberDetails> memberDetails() {
     return requireStarted().members.listMemberDetails();
   }
@@ -408,8 +412,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns a translator between replicated records and their form in this host's proxy
-   * configuration, in both directions.
+   * Returns an object that converts records between their replicated form and the form that this
+   * host's proxy uses.
    */
   public HostRecords known() {
     return requireStarted().feeds;

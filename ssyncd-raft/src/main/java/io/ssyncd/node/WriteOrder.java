@@ -84,8 +84,8 @@ public record WriteOrder(
   }
 
   /**
-   * Creates the parameters of a standby sync write to a proxy that may be serving clients during
-   * the write.
+   * Creates the parameters of a follower's periodic write (standby sync) to a proxy that may be
+   * serving clients during the write.
    */
   public static WriteOrder ofStandbySyncToLiveProxy(
       TableView table, Set<Scope> scopes, Fence fence) {

@@ -86,7 +86,10 @@ public record WriteReport(
   public enum Result {
     /** All records were written or already present. */
     OK("ok"),
-    /** Some records were refused or mismatched, or one of several sinks failed. */
+    /**
+     * Some records were refused or differed when read back, or the write failed for only some of
+     * the proxies and kernel tables.
+     */
     PARTIAL("partial"),
     /** Nothing was written, and retrying the same request will not help. */
     REFUSED("refused"),

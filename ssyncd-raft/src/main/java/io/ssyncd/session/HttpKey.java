@@ -17,9 +17,14 @@ public record HttpKey(String farm, long listener, long service, Bytes key)
   public static final int MAX_KEY_BYTES = 255;
 
   /**
-   * The lowest listener ID that is a label, which is a stable ID independent of the order in
-   * pound.cfg. A listener's label is this value plus its port, and the service and backend IDs are
-   * then labels too. Below this value, all three IDs are positions in pound.cfg.
+   * The listener ID that separates the two ways of identifying a Pound listener, service and
+   * backend.
+   *
+   * <ul>
+   *   <li>If the listener ID is below this value, all three IDs are positions in pound.cfg.
+   *   <li>Otherwise all three are labels: stable IDs that do not depend on the order in pound.cfg.
+   *       A listener's label is this value plus its port.
+   * </ul>
    */
   public static final long FIRST_LABEL = 0x8000_0000L;
 

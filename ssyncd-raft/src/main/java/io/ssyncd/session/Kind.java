@@ -35,8 +35,13 @@ public enum Kind {
 
   /**
    * Returns whether records of this kind are held by a proxy process such as Pound, rather than by
-   * the kernel. Each farm has its own proxy. While a proxy serves clients, its sessions take
-   * precedence over the replicated ones. A proxy may be unable to delete a session.
+   * the kernel. Such records are treated differently in three ways:
+   *
+   * <ul>
+   *   <li>Each farm has its own proxy process.
+   *   <li>While a proxy serves clients, its own sessions take precedence over the replicated ones.
+   *   <li>ssyncd may be unable to delete a session from a proxy.
+   * </ul>
    */
   public boolean isProxy() {
     return this == HTTP;

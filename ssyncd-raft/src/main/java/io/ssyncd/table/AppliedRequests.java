@@ -59,9 +59,10 @@ final class AppliedRequests {
       hashSum -= hash(oldest.getKey(), oldest.getValue());
       requests.remove(oldest.getKey());
       if (DropWatermark.fromRequestId(oldest.getKey()).isPresent()) {
-        // Some request IDs encode the time of an operator's clear or purge, and the evicted ID was
-        // one of them. Rebuild the table of those times from the remaining IDs. A member that loads
-        // a snapshot has only the remaining IDs, and all members must get the same times.
+        // The evicted request ID encoded the time of an operator's clear or purge command.
+        // Recompute those times from the remaining IDs, so that the evicted time is forgotten too.
+        // Otherwise this member would differ from a member that loads a snapshot, which contains
+        // only the remaining IDs.
         watermarks.clear();
         requests
             .keySet()

@@ -25,9 +25,10 @@ public record DropWatermark(ClearOrPurgeTarget target, long atMs) {
   private static final Scope NO_FARM = Scope.farm("(purge watermark)");
 
   /**
-   * An operation that changes no record in any release, because it clears a farm that does not
-   * exist. It lets ssyncd replicate the time of an operator's purge: the time is encoded in the
-   * request ID of a log command, and every command needs an operation.
+   * A placeholder operation for the log command that replicates the time of an operator's purge.
+   * That time is encoded in the command's request ID, but a command must also contain an operation.
+   * This operation clears a farm that does not exist, so it changes no record in any ssyncd
+   * release.
    */
   public static final Entry.Operation.Clear NO_OP =
       new Entry.Operation.Clear(NO_FARM.kind(), NO_FARM);

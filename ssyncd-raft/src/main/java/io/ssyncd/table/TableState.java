@@ -218,7 +218,7 @@ final class TableState {
   private long metadataDigest() {
     StringBuilder text = new StringBuilder();
     text.append(ingester == null ? "-" : ingester.length() + " " + ingester);
-    // Append the names of the farms, and groups of tables or maps, whose replication was started
+    // Include in the checksum each farm or record kind whose replication an operator has started
     // (+) or stopped (-). NUL is a safe separator, because farm names cannot contain it.
     startedFeeds.forEach(feed -> text.append("\0+").append(feed));
     stoppedFeeds.forEach(feed -> text.append("\0-").append(feed));

@@ -111,8 +111,8 @@ public interface TableView {
   long epoch();
 
   /**
-   * Returns the member whose record changes the cluster accepts in the current epoch (the period of
-   * one leader's writes), or null if there is none.
+   * Returns the only member whose batches of record changes the cluster currently accepts, or null
+   * if there is none. That member is the leader that started the current {@link #epoch}.
    */
   @Nullable String ingester();
 

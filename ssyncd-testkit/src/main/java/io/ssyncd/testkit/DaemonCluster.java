@@ -279,8 +279,8 @@ public final class DaemonCluster implements AutoCloseable {
   }
 
   /**
-   * Polls until the supplier returns a value. Each pause is about as long as the preceding poll or
-   * longer, so that expensive polls leave CPU time for the daemons under test.
+   * Polls until the supplier returns a value. The pause between polls grows with the duration of
+   * the previous poll, so that expensive polls leave CPU time for the daemons under test.
    *
    * @param description describes the awaited condition in the {@link AssertionError}
    */
@@ -290,9 +290,8 @@ public final class DaemonCluster implements AutoCloseable {
         () -> {
           long from = System.nanoTime();
           Optional<T> found = probe.get();
-          // Remember how long this poll took, because the pause before the next poll is extended by
-          // that time. Cap the value, so that one slow poll cannot make the pause use up the
-          // timeout.
+          // This poll's duration is added to the next pause. Limit the addition, so that one slow
+          // poll does not cause a pause that lasts until the timeout.
           tookNanos.set(Math.min(System.nanoTime() - from, TIMEOUT.toNanos() / 30));
           return found;
         };

@@ -27,7 +27,7 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
    * a failover.
    */
   public enum RestartedPounds {
-    /** No Pound is restarted, and pound.cfg is not rewritten. */
+    /** The test neither rewrites pound.cfg nor restarts any Pound. */
     UNTOUCHED,
     NOBODY,
     STANDBYS,
@@ -52,9 +52,9 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
   private static final int FIRST_BACKEND_HOST = 11;
 
   /**
-   * The last octet of the IP address of a global service's first backend. A global service is a
-   * Pound service outside any listener. Its backends need their own addresses, because Pound
-   * reports its sessions as if they belonged to the first ordinary service.
+   * The last IP address octet of the first backend in a global service, which is a Pound service
+   * defined outside any listener. Pound reports a global service's sessions as if they belonged to
+   * the first ordinary service, so the two services need different backend addresses.
    */
   private static final int GLOBAL_SERVICE_FIRST_HOST = 21;
 

@@ -71,16 +71,18 @@ public final class KeepalivedExample {
   }
 
   /**
-   * Creates a symlink to the Java home. All daemons on one machine have the same process name, so
-   * keepalived must distinguish them by executable path.
+   * Creates a symlink to the Java home, which gives a process its own executable path. keepalived
+   * needs that path to tell the daemons on the test machine apart, because they all have the same
+   * process name.
    */
   private static Path createJavaHomeLink(Path link) throws IOException {
     return Files.createSymbolicLink(link, Path.of(System.getProperty("java.home")));
   }
 
   /**
-   * Returns a member-specific Java executable for the Pound simulator, so that keepalived can track
-   * that process.
+   * Creates a symlink to the Java home for this member, and returns the path of {@code bin/java}
+   * under it. If the member's Pound simulator is started with this path, keepalived can tell it
+   * apart from other Java processes.
    */
   public static Path createPoundExecutableLink(DaemonMember member) throws IOException {
     return createJavaHomeLink(Path.of(member.directory() + "-pound")).resolve("bin/java");

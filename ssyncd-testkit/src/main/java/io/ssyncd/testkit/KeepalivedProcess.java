@@ -13,9 +13,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs a real keepalived, with VRRP only, for one balancer. keepalived is started in the test's own
- * network namespace and then enters the balancer's, because {@code track_process} does not work
- * otherwise. Not thread-safe.
+ * Runs a real keepalived, with VRRP only, for one balancer. The process starts in this JVM's
+ * network namespace and then switches to the balancer's namespace. keepalived's {@code
+ * track_process} would not work if the process started in the balancer's namespace. Not
+ * thread-safe.
  */
 public final class KeepalivedProcess implements AutoCloseable {
   private static final int EXIT_TIMEOUT_SECONDS = 20;
@@ -69,8 +70,8 @@ public final class KeepalivedProcess implements AutoCloseable {
   public KeepalivedProcess configure(String text) {
     try {
       Files.createDirectories(directory);
-      // Prepend net_namespace so that keepalived runs in the test's network namespace. The example
-      // configuration assumes a dedicated host.
+      // Add net_namespace so that keepalived switches to the balancer's network namespace. The
+      // example configuration lacks this setting because it assumes a dedicated host.
       Files.writeString(config(), "net_namespace " + namespace.name() + "\n" + text);
       return this;
     } catch (IOException e) {

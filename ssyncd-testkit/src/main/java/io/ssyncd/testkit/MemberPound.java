@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MemberPound implements AutoCloseable {
   /**
-   * ssyncd writes a dummy session to Pound to check that Pound sends session events. That session
-   * is recognised by having this last-access time.
+   * The last-access time that identifies a canary: a dummy session that ssyncd writes to Pound to
+   * check that Pound sends session events.
    */
   private static final long CANARY_LAST_ACCESS = 1;
 

@@ -120,8 +120,8 @@ public final class RealPound implements PoundProcess {
   }
 
   /**
-   * Replaces each port 0 with a free port, and starts an HTTP server for each backend that gets
-   * one.
+   * Returns a copy of the farm in which each listener or backend with port 0 has a free port
+   * instead. Also starts an HTTP server for each such backend.
    */
   private Farm assignFreePorts(Farm farm) throws IOException {
     List<Farm.Listener> listeners = new ArrayList<>();
@@ -238,9 +238,9 @@ public final class RealPound implements PoundProcess {
 
   @Override
   public void restart() throws IOException {
-    // Delete the session socket file first, so that a new file shows that the new worker is
-    // listening. Then look up the current worker, because Pound may have replaced the remembered
-    // one after a crash.
+    // Delete the session socket file first, so that its reappearance shows that the new worker
+    // process is listening. Look up the current worker, because the worker field is stale if Pound
+    // has replaced a crashed worker.
     Files.deleteIfExists(socket());
     ProcessHandle current = process.children().findFirst().orElse(worker);
     current.destroyForcibly();

@@ -57,8 +57,8 @@ public final class SteadyClientTraffic {
   /** Stops the traffic at the member's Pound, if any. No further request refreshes its sessions. */
   public void stop(DaemonMember member) {
     if (membersWithTraffic.remove(member.name()) && member.pound(farm).isAlive()) {
-      // A new "rate" command cancels the Pound simulator's running traffic. This command has a
-      // duration of zero, so the simulator makes one last request and then stops.
+      // Stop the traffic by replacing it: the Pound simulator's "rate" command cancels the previous
+      // one. With a duration of zero, the new command makes only one request.
       sendRateCommand(member, 10_000, 0, "last-of-" + keyPrefix(member));
       member.pound(farm).runSimulatorCommand("wait");
     }

@@ -129,8 +129,8 @@ public final class SyncClient implements Closeable {
     try {
       return SyncFrame.parse(bytes).size();
     } catch (IllegalArgumentException e) {
-      // The last frame has probably not fully arrived yet. Malformed bytes are not hidden, because
-      // the caller parses them again after its timeout and then fails.
+      // The last frame has probably not fully arrived yet. If the bytes are malformed instead, the
+      // caller fails when it parses them again after its timeout.
       return -1;
     }
   }

@@ -52,8 +52,9 @@ public final class TableIntake implements Intake {
   }
 
   /**
-   * Stores the time of a bulk deletion, such as a purge, for one farm, table or map. No record is
-   * actually deleted. This simulates a member that knows of the deletion only from a Raft snapshot.
+   * Records that all records of one farm, table or map were deleted at the given time, without
+   * actually deleting any. This simulates a member that learned of a bulk deletion, such as a
+   * purge, only from a Raft snapshot.
    */
   public synchronized void recordBulkDeletionTime(Scope scope, long atMs) {
     UUID request =
@@ -73,8 +74,8 @@ public final class TableIntake implements Intake {
   }
 
   /**
-   * Makes {@link #readsLabels} return true. This simulates a cluster in which all members support
-   * labels, which are service and backend IDs that do not depend on the order in pound.cfg.
+   * Simulates a cluster in which all members support labels, so that {@link #readsLabels} returns
+   * true. A label identifies a service or backend independently of its position in pound.cfg.
    */
   public void enableStableServiceAndBackendIds() {
     labelsEnabled = true;
@@ -96,8 +97,8 @@ public final class TableIntake implements Intake {
   }
 
   /**
-   * Returns the number of calls to {@link #replaced}. Each call reports that the local Pound or
-   * kernel table lost its records, which must therefore be restored.
+   * Returns how often a restore of the replicated records was requested through {@link #replaced}.
+   * That method is called when the local Pound or kernel table has lost its records.
    */
   public synchronized int restoreRequestCount() {
     return replacements;

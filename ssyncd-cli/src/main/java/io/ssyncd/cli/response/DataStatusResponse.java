@@ -43,7 +43,7 @@ public final class DataStatusResponse extends JsonView {
       return stringField("origin");
     }
 
-    /** Returns the snapshots, oldest first. */
+    /** Returns the dataset's ZFS or btrfs snapshots, oldest first. */
     public List<GenerationView> snapshots() {
       return mapArrayElements(field("generations"), GenerationView::new);
     }
@@ -62,7 +62,7 @@ public final class DataStatusResponse extends JsonView {
     }
   }
 
-  /** One ZFS or btrfs snapshot of a replicated dataset. */
+  /** A generation, which is ssyncd's term for one ZFS or btrfs snapshot of a replicated dataset. */
   public static final class GenerationView extends JsonView {
 
     GenerationView(JsonNode json) {

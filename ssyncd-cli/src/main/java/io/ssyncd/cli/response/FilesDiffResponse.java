@@ -12,8 +12,9 @@ public final class FilesDiffResponse extends JsonView {
   }
 
   /**
-   * Returns the member name or version number with which the local files were compared, or an empty
-   * string if no version has been published.
+   * Returns what the local files were compared with: either the name of another member or the
+   * number of a published file set version. Returns an empty string if no version has been
+   * published.
    */
   public String baselineMemberOrVersion() {
     return stringField("against");
@@ -33,8 +34,7 @@ public final class FilesDiffResponse extends JsonView {
   }
 
   /**
-   * Returns a text that describes the files in this host's copy of the file set that cannot be
-   * replicated.
+   * Returns a message about the local files that belong to the file set but cannot be replicated.
    */
   public String unreplicableFilesDescription() {
     return stringField(WITHHELD);

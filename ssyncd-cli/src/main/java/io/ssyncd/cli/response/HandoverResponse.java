@@ -30,7 +30,10 @@ public final class HandoverResponse extends JsonView {
     return stringField(FORCED);
   }
 
-  /** Returns the process ID of a daemon that is exiting. */
+  /**
+   * Returns the daemon's process ID if the command makes the daemon exit, so that the caller can
+   * wait for the exit.
+   */
   public long pid() {
     return field("pid").asLong();
   }

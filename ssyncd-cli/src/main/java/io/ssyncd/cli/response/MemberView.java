@@ -125,7 +125,10 @@ public final class MemberView extends JsonView {
       return stringField("reason");
     }
 
-    /** Returns whether the operator's configuration deliberately causes this readiness problem. */
+    /**
+     * Returns whether this problem results from a setting that the operator chose deliberately,
+     * rather than from a fault.
+     */
     public boolean isCausedByConfiguration() {
       return field("deliberate").asBoolean();
     }

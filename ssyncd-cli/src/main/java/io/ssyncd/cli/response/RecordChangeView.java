@@ -15,7 +15,10 @@ public final class RecordChangeView extends RecordView {
     return json().has(OP);
   }
 
-  /** Returns {@code put}, {@code delete}, {@code clear} or {@code restored}. */
+  /**
+   * Returns the type of the change: {@code put} or {@code delete} for one record, {@code clear} for
+   * many records, or {@code restored} if a snapshot replaced the whole replicated state.
+   */
   public String operationName() {
     return stringField(OP);
   }

@@ -4,9 +4,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
 /**
- * The daemon's response to {@code ssyncdctl find} or {@code history}. The {@code purge} and {@code
- * watch} commands also use this class, but only to check whether the daemon skipped secret session
- * keys.
+ * The daemon's response to {@code ssyncdctl find} or {@code history}, which search for a client's
+ * records.
+ *
+ * <p>The {@code purge} and {@code watch} commands use this class only for {@link
+ * #wereSecretKeysSkipped}.
  */
 public final class SearchResponse extends JsonView {
 
@@ -97,9 +99,8 @@ public final class SearchResponse extends JsonView {
     }
 
     /**
-     * Returns whether this log entry is known to be the one that first assigned the client to its
-     * backend. Returns false if an earlier entry, which log compaction has since removed, may have
-     * made the assignment.
+     * Returns whether this log entry is certainly the one that assigned the client to its backend.
+     * Returns false if the assignment may be in an older entry that log compaction has removed.
      */
     public boolean isKnownToBeInitialBackendAssignment() {
       return field("certain").asBoolean();

@@ -37,9 +37,9 @@ public final class SourceView extends ScopeView {
   }
 
   /**
-   * Returns how many records were already in this host's Pound or kernel when this member became
-   * leader, and were not added to the replicated state. A setting such as {@code http.adopt}
-   * decides whether a new leader adds such records.
+   * Returns how many local records this member left unreplicated when it became the leader. These
+   * records already existed in its Pound or kernel at that time. A setting such as {@code
+   * http.adopt} decides whether a new leader replicates them.
    */
   public long localRecordsLeftUnreplicatedAtElection() {
     return field("notAdopted").asLong();

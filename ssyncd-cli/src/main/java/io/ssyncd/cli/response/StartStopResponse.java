@@ -9,7 +9,10 @@ public final class StartStopResponse extends JsonView {
     super(json);
   }
 
-  /** Returns whether no replication of the requested record kind was running before the request. */
+  /**
+   * Returns true if nothing of the requested record kind was being replicated when the request
+   * arrived. For the kind http, this means that no Pound farm was being replicated.
+   */
   public boolean wasReplicationStoppedBeforeRequest() {
     return field("first").asBoolean();
   }

@@ -62,11 +62,12 @@ public final class StatusResponse extends ClusterView {
   }
 
   /**
-   * Returns the status of writing replicated records to the local Pound or kernel, for one farm or
-   * group of tables. If the response has no such status, all fields of the result are missing.
+   * Returns the status of writing replicated records to one local destination: a Pound farm, all
+   * xt_recent tables or all nftables maps. If the response has no such status, the result is an
+   * empty view.
    *
-   * @param index the position of the farm or group of tables in the list that {@link
-   *     #localChangeSourceStatuses} returns
+   * @param index the position of the same farm, tables or maps in {@link
+   *     #localChangeSourceStatuses}
    */
   public LocalWriteStatus localWriteStatusAt(int index) {
     return new LocalWriteStatus(field(SINKS).path(index));
@@ -105,7 +106,10 @@ public final class StatusResponse extends ClusterView {
       return field(TRACK).isNumber();
     }
 
-    /** Returns the number in the track file, which keepalived adds to its VRRP priority. */
+    /**
+     * Returns the number that ssyncd has written to the file that keepalived monitors with {@code
+     * track_file}. keepalived adds this number to its VRRP priority.
+     */
     public int trackFileValue() {
       return field(TRACK).asInt();
     }

@@ -42,7 +42,10 @@ public final class TopResponse extends ClusterView {
     return mapArrayElements(field("failovers"), LeaderChangeView::new);
   }
 
-  /** The number of records that point to one backend or packet mark. */
+  /**
+   * The number of sessions that are assigned to one Pound backend, or of nftables map elements that
+   * have one packet mark.
+   */
   public static final class RecordCountPerBackend extends RecordView {
 
     RecordCountPerBackend(JsonNode json) {
@@ -88,8 +91,8 @@ public final class TopResponse extends ClusterView {
     }
 
     /**
-     * Returns how many milliseconds the new leader took to begin replicating the changes that occur
-     * in its own Pound and kernel, such as new sessions.
+     * Returns the milliseconds from when the responding member learned of the leader change until
+     * the new leader began to replicate local changes, such as new sessions in its Pound.
      */
     public long replicationStartDelayMs() {
       return field(INGESTING_MS).asLong();

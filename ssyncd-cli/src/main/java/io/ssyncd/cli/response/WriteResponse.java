@@ -40,8 +40,8 @@ public final class WriteResponse extends JsonView {
   }
 
   /**
-   * Returns the milliseconds since this member's copy of the replicated state was last known to be
-   * up to date.
+   * Returns how stale this member's copy of the replicated state may be: the milliseconds since the
+   * copy was last known to be current.
    */
   public long millisSinceLocalReplicaWasUpToDate() {
     return field("stateAgeMs").asLong();
@@ -64,7 +64,7 @@ public final class WriteResponse extends JsonView {
     return toCountsByFieldName(field("errorsByKind"));
   }
 
-  /** The outcome of a write to one farm, table or map. */
+  /** The outcome of {@code ssyncdctl write} for one Pound farm, xt_recent table or nftables map. */
   public static final class ScopeReportView extends ScopeView {
 
     ScopeReportView(JsonNode json) {

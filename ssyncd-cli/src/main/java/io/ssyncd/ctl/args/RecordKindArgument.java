@@ -58,8 +58,8 @@ public class RecordKindArgument implements ITypeConverter<String>, Iterable<Stri
   }
 
   /**
-   * Returns the command-line names of all record kinds, such as {@code http}. Unlike shell
-   * completion, the list is not limited to the built-in kinds.
+   * Returns the command-line names of all record kinds, such as {@code http}, including kinds that
+   * are not built into ssyncd.
    */
   static List<String> allKindNames() {
     return Arrays.stream(Kind.values()).map(Kind::word).toList();

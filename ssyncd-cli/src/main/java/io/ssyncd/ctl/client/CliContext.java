@@ -40,7 +40,10 @@ public final class CliContext {
    * its subcommands.
    */
   public interface Provider {
-    /** Returns the context. It is valid only after the command line has been parsed. */
+    /**
+     * Returns the global options and streams of this ssyncdctl invocation. Call this method only
+     * after the command line has been parsed.
+     */
     CliContext context();
   }
 
@@ -99,7 +102,12 @@ public final class CliContext {
     return sendRequest(request, item -> {});
   }
 
-  /** Sends a request, and passes each streamed item to {@code items} on the calling thread. */
+  /**
+   * Sends a request to the daemon and waits for its result.
+   *
+   * @param items receives each item that the daemon streams before the result, such as one session
+   *     of a listing; called on the caller's thread
+   */
   public DaemonResponse sendRequest(ObjectNode request, ControlClient.ItemListener items)
       throws ControlException {
     return ControlClient.sendRequest(socket, request, TIMEOUT, items);
@@ -118,7 +126,12 @@ public final class CliContext {
     }
   }
 
-  /** Sends a request, and shows the steps that the daemon streams on the progress line. */
+  /**
+   * Sends a request to the daemon and waits for its result. Meanwhile, a progress line on the
+   * terminal shows the step that the daemon is working on.
+   *
+   * @param activity the label of the progress line
+   */
   public DaemonResponse sendWithProgress(ObjectNode request, String activity)
       throws ControlException {
     try (TerminalProgressLine progress = startProgress(activity)) {
@@ -127,7 +140,13 @@ public final class CliContext {
     }
   }
 
-  /** Sends a long-running request, followed by the content of the file {@code body}. */
+  /**
+   * Sends a request to the daemon, followed by the content of a file, and waits for the result with
+   * a long timeout.
+   *
+   * @param body the file to send
+   * @param activity the label of the progress line that the terminal shows meanwhile
+   */
   public DaemonResponse upload(ObjectNode request, Path body, String activity)
       throws ControlException {
     try (TerminalProgressLine unused = startProgress(activity)) {
@@ -135,7 +154,12 @@ public final class CliContext {
     }
   }
 
-  /** Starts a progress line, which is visible only on a terminal. The caller must close it. */
+  /**
+   * Starts a one-line progress indicator, which is visible only on a terminal. The caller must
+   * close it.
+   *
+   * @param activity the label that names the running operation
+   */
   public TerminalProgressLine startProgress(String activity) {
     return new TerminalProgressLine(err, terminal, activity);
   }
@@ -219,7 +243,10 @@ public final class CliContext {
     out.flush();
   }
 
-  /** Prints a warning if the daemon excluded secret session keys from a search. */
+  /**
+   * Prints a warning if the daemon's search skipped secret session keys, such as passwords, because
+   * this user may not see them.
+   */
   public void warnIfSecretsSkipped(JsonNode result) {
     if (new SearchResponse(result).wereSecretKeysSkipped()) {
       err.println(

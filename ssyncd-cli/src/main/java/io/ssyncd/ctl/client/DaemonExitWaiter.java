@@ -16,9 +16,11 @@ public final class DaemonExitWaiter {
   private DaemonExitWaiter() {}
 
   /**
-   * Waits up to 15 s for the daemon to exit, because scripts often start a new daemon immediately.
+   * Waits for the daemon's process to exit, because scripts often start a new daemon immediately
+   * afterwards. The timeout is 15 s plus any extra time that the daemon asks for.
    *
-   * @param response the daemon's response, which may contain its process ID and an additional delay
+   * @param response the daemon's response to the shutdown request, which supplies the process ID
+   *     and the extra time
    */
   public static void awaitExit(CliContext context, HandoverResponse response) {
     long pid = response.pid();

@@ -28,9 +28,11 @@ final class EmptyResultNotice implements ItemPrinter {
   }
 
   /**
-   * Wraps {@code out} so that a notice is printed on standard error if the listing turns out to be
-   * empty. Returns {@code out} unwrapped unless the output is a terminal or the command names an
-   * nftables map.
+   * Returns a printer that forwards items to {@code out}, and prints a notice on standard error if
+   * there were no items. The notice is wanted only on a terminal or for a named nftables map; in
+   * other cases, this method returns {@code out} itself.
+   *
+   * @param scope the farm, table or map that the command names, if any
    */
   static ItemPrinter wrapToPrintNoticeIfListingIsEmpty(
       CliContext context, String kind, Optional<String> scope, ItemPrinter out) {

@@ -77,9 +77,9 @@ public final class WriteCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("write");
     ArrayNode kinds = request.putArray("kinds");
     if (kindOrAll.equals(RecordKindArgument.KindOrAllArgument.ALL)) {
-      // For "write all", list the record kinds http and recent explicitly, because an older daemon
-      // does not know the request field "all". Also set that field, which makes a newer daemon
-      // write its other record kinds too, such as nft.
+      // Encode "write all" so that both old and new daemons understand it. An old daemon ignores
+      // the request field "all", so list the record kinds http and recent explicitly. A new daemon
+      // reads that field and writes every record kind, including nft.
       kinds.add(RecordKindArgument.HTTP).add(RecordKindArgument.RECENT);
       request.put("all", true);
     } else {

@@ -41,7 +41,10 @@ final class WriteReportPrinter {
     formatReport(report).forEach(context.err()::println);
   }
 
-  /** Returns the legacy C++ tool's success or failure line for each record kind. */
+  /**
+   * Returns one line for each record kind that says whether the write succeeded, in the wording of
+   * the legacy C++ ssyncdctl.
+   */
   static List<String> legacyResultLines(
       WriteResponse report, ArrayNode requestedRecordKinds, int exitCode) {
     return recordKindsCoveredByReport(report, requestedRecordKinds).stream()
@@ -173,8 +176,8 @@ final class WriteReportPrinter {
   }
 
   /**
-   * Appends the changes that the daemon listed as examples of what a dry run would write. Then
-   * appends the number of remaining changes, as in "and 5 more".
+   * Appends the changes that a dry run would make. The daemon lists only some of them, so a last
+   * line such as "and 5 more" counts the rest.
    */
   private static void appendPlannedChanges(ScopeReportView scope, List<String> lines) {
     List<String> planned = scope.plannedChanges();

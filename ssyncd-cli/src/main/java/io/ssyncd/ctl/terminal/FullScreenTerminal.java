@@ -40,8 +40,10 @@ public final class FullScreenTerminal implements AutoCloseable {
   }
 
   /**
-   * Switches to the alternate screen and turns off echo and line buffering.
+   * Switches to the terminal's alternate screen, as full-screen programs such as top do, and turns
+   * off echo and line buffering.
    *
+   * @param keys the stream from which key presses are read
    * @throws IOException if {@code stty} fails, in which case the terminal is unchanged
    */
   public static FullScreenTerminal open(PrintStream out, InputStream keys)

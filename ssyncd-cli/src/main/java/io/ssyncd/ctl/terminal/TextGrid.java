@@ -49,8 +49,8 @@ public final class TextGrid {
   }
 
   /**
-   * Adds a row. A cell that is too wide for its column is truncated, except that a {@code Long} is
-   * rounded instead.
+   * Adds a row. Text that is too wide for its column is abbreviated. A {@code Long} that is too
+   * wide is rounded, for example to 1.2M.
    */
   public TextGrid addRow(Object... cells) {
     StringBuilder line = new StringBuilder();

@@ -130,7 +130,12 @@ public final class DatasetText {
     return out.toString();
   }
 
-  /** Formats the result of {@code data start}, {@code data snapshot} or {@code data pull}. */
+  /**
+   * Formats the result of {@code ssyncdctl data start}, {@code data snapshot} or {@code data pull}.
+   *
+   * @param actionDescription the words between the dataset's name and the snapshot's name, such as
+   *     "the newest snapshot of the dataset is"
+   */
   public static String formatSnapshotResult(DataActionResponse result, String actionDescription) {
     return WordWrapper.wrap(
         "", "  ", result.datasetName() + ": " + actionDescription + " " + result.snapshotName());

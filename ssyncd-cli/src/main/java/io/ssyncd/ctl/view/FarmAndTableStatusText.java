@@ -48,11 +48,12 @@ public final class FarmAndTableStatusText {
   }
 
   /**
-   * One row of the status output, for one Pound farm, xt_recent table or nftables map. If this
-   * member lacks one of the two statuses, all fields of that status are missing.
+   * One row of the status output, for one Pound farm, xt_recent table or nftables map.
    *
-   * @param source the status of reading changes from the local Pound or kernel
-   * @param localWriteStatus the status of writing replicated records to the local Pound or kernel
+   * @param source the status of reading changes from the local Pound or kernel; an empty view if
+   *     this member reports none
+   * @param localWriteStatus the status of writing replicated records to the local Pound or kernel;
+   *     an empty view if this member reports none
    */
   private record FarmOrTableRow(
       String name, long recordCount, SourceView source, LocalWriteStatus localWriteStatus) {

@@ -46,8 +46,7 @@ public record ReplicationRates(
   }
 
   /**
-   * Returns a label such as "http shop" from any JSON object with the fields {@code kind} and
-   * {@code scope}.
+   * Returns the record kind followed by the name of the farm, table or map, such as "http shop".
    */
   public static String kindAndScopeLabel(ScopeView scopeView) {
     return scopeView.kind() + " " + scopeView.scope();

@@ -45,8 +45,9 @@ final class AddressCheck {
   }
 
   /**
-   * Returns whether a member's resolved address indicates that the cluster spans several hosts.
-   * Returns false for a loopback address, the wildcard address or a DNS lookup that timed out.
+   * Returns whether a member's DNS result suggests that the members run on different hosts. That is
+   * the case if the name is unknown, or resolves to an address other than a loopback or wildcard
+   * address. A lookup that timed out returns false.
    */
   private static boolean dnsResultImpliesMultiHostCluster(HostLookup.Result result) {
     return result

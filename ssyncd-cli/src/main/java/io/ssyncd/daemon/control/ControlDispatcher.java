@@ -62,9 +62,10 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
   }
 
   /**
-   * Creates a dispatcher whose status output has additional fields.
+   * Creates a dispatcher that adds extra fields to the response to {@code ssyncdctl status}.
    *
-   * @param more suppliers of the additional status fields, by field name
+   * @param quit starts the daemon's shutdown without blocking
+   * @param more maps the name of each extra JSON field to the supplier of its value
    * @param extraHandoverTime the extra time that a leadership transfer may take; see {@link
    *     OptionalService#extraTimeForLeadershipTransfer}
    */

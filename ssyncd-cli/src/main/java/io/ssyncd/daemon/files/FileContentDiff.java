@@ -40,11 +40,13 @@ final class FileContentDiff {
   private int chars;
 
   /**
-   * Prepares a comparison between a baseline file list and this host's current files.
+   * Prepares line diffs between an earlier state of a file set and this host's current files.
    *
-   * @param requiredReadBits restricts which files' contents the client may see. The value combines
-   *     the mode bits "group read" and "others read", and a file must have at least one of the
-   *     given bits. The value 0 means no restriction.
+   * @param before the list of files in the state to compare with
+   * @param live the list of this host's current files
+   * @param requiredReadBits the file mode bits "group read", "others read" or both. The client sees
+   *     a file's contents only if the file has one of these bits. With 0, the client sees all
+   *     contents.
    */
   FileContentDiff(
       FileSets sets, FileSet set, Manifest before, Manifest live, int requiredReadBits) {
@@ -105,9 +107,11 @@ final class FileContentDiff {
   }
 
   /**
-   * Reads a file's contents from disk, so that the diff includes local edits that have not been
-   * replicated yet. If the file on disk is no longer a regular file with the hash in {@code entry},
-   * reads the contents with that hash from ssyncd's content store instead.
+   * Returns the contents of a local file for the diff.
+   *
+   * <p>The file itself is read first, because it may have edits that are not replicated yet. If the
+   * file no longer matches the hash in {@code entry}, or is no longer a regular file, ssyncd's
+   * stored copy with that hash is returned instead.
    */
   private byte[] readLocalFileContents(TreeEntry entry) throws IOException {
     Path file = set.path().resolve(entry.path());

@@ -21,9 +21,9 @@ final class FileReadPermissions {
   static final int OTHERS = 04;
 
   /**
-   * Maps each directory to a bit mask that says who can enter the directory and all its ancestors.
-   * The "group read" mode bit stands for the group, and the "others read" bit for all other users.
-   * Read bits are used so that the mask can be ANDed with a file's mode.
+   * Maps each directory to a mask that says who can enter the directory and all its ancestors:
+   * {@link #GROUP}, {@link #OTHERS}, both or neither. The mask uses the positions of the read bits,
+   * not the execute bits, so that it can be ANDed directly with a file's mode.
    */
   private final Map<String, Integer> readBitsByDirectory = new HashMap<>();
 

@@ -24,9 +24,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Handles {@code files-diff}, which compares this host's files with a version or with another
- * member. Viewers see the contents of world-readable files, and operators also those of
- * group-readable files. Only root can see all contents, with {@code --reveal}.
+ * Handles {@code files-diff}, which compares this host's files with a published version or with
+ * another member. File contents are shown according to the client's access role:
+ *
+ * <ul>
+ *   <li>Read-only clients ({@code control.viewers}) see world-readable files.
+ *   <li>Other clients also see group-readable files.
+ *   <li>Root and the daemon's user see all files if they pass {@code --reveal}.
+ * </ul>
  */
 final class FileSetDiffHandler extends SingleFileSetHandler {
   private static final Logger log = LoggerFactory.getLogger(FileSetDiffHandler.class);
@@ -67,9 +72,9 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
     FileContentDiff lines =
         new FileContentDiff(sets, set.set(), before, live, reveal ? 0 : readers);
     List<TreeDiff.Change> changes = TreeDiff.findChanges(before, live);
-    // Find the local files that cannot be replicated at present, such as files that are still being
-    // written. The comparison of "before" and "live" misses them, because "live" lists such files
-    // in their last replicated state and not as they are on disk.
+    // Separately list the local files that cannot be replicated at present, such as files that are
+    // still being written. The comparison above misses their changes, because it uses their last
+    // replicated state instead of their state on disk.
     List<WithheldPath> withheld = sets.withheldPaths().getOrDefault(name, List.of());
     boolean equal = changes.isEmpty() && withheld.isEmpty();
     ObjectNode result =

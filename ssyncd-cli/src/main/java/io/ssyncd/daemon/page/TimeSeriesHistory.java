@@ -79,9 +79,8 @@ final class TimeSeriesHistory {
   }
 
   /**
-   * Creates a time series whose newest sample is the given value. The new series gets 0 for the
-   * earlier intervals, except that intervals before this history's first sample are marked as
-   * unknown.
+   * Creates a time series whose newest sample is {@code value}. Earlier intervals are filled with 0
+   * if sampling was already running at that time, and are otherwise marked as unknown.
    */
   private int[] newSeries(long value) {
     int[] values = new int[STEPS];

@@ -95,9 +95,9 @@ final class PairBackupStartup {
   }
 
   /**
-   * Returns the options saved in the data directory as command-line flags. The flags appear in the
-   * error message that tells the operator how to rejoin the cluster. Rejoining requires an empty
-   * data directory, so the operator must pass the saved options again.
+   * Formats the saved options as command-line flags, for the error message that tells the operator
+   * how to rejoin the cluster. The operator must empty the data directory to rejoin. That deletes
+   * the saved options, so the suggested command has to repeat them.
    */
   private String savedOptionsAsFlags() {
     SavedPairOptions saved = node.savedOptions();

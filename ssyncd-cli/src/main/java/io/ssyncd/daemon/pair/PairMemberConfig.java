@@ -238,8 +238,11 @@ record PairMemberConfig(
   }
 
   /**
-   * Returns the settings for starting a new single-member cluster. Existing data in the data
-   * directory is kept.
+   * Returns the settings for {@code ssyncd -M}, which starts a new cluster with this host as its
+   * only member. Existing data in the data directory is kept.
+   *
+   * @param cluster the new cluster's name
+   * @param name this member's name
    */
   Settings masterSettings(String cluster, String name) throws PairStartupException {
     return buildSettings(cluster, name, new TreeMap<>(), identity().isPresent());

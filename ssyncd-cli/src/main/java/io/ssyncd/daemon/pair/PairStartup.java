@@ -25,8 +25,9 @@ public final class PairStartup {
   private static final Duration PREVIOUS_DAEMON_TIMEOUT = Duration.ofSeconds(10);
 
   /**
-   * How long to wait before pinging a previous daemon that still locks the data directory. If that
-   * daemon responds, it is not shutting down, so this daemon's startup fails.
+   * How long a starting daemon waits for another daemon to unlock the data directory before it
+   * pings that daemon. A response shows that the other daemon is not shutting down, so the startup
+   * fails.
    */
   private static final Duration PING_PREVIOUS_DAEMON_AFTER = Duration.ofSeconds(2);
 

@@ -289,7 +289,12 @@ final class ConfigSection implements KindSettings {
     return pathOf(key).replaceFirst("^ssyncd\\.", "");
   }
 
-  /** Records a configuration error for the key. */
+  /**
+   * Records a configuration error for the key, without throwing.
+   *
+   * @param what the rest of the error message after the key's name, such as "must be an absolute
+   *     path"
+   */
   @Override
   public void wrong(String key, String what) {
     known.add(key);
@@ -385,9 +390,9 @@ final class ConfigSection implements KindSettings {
     try {
       return unresolved == null ? null : unresolved.get(key);
     } catch (ConfigException.NotResolved e) {
-      // The HOCON library throws NotResolved if this whole section is a substitution such as
-      // ${other}. Return null, so that the caller takes the line number for its error message from
-      // the section that the substitution refers to.
+      // This whole section is a HOCON substitution such as ${other}, so it has no keys of its own.
+      // Return null; the caller then reports errors with the line numbers of the referenced
+      // section.
       return null;
     }
   }

@@ -145,9 +145,12 @@ final class FilesSection {
   }
 
   /**
-   * Reads a check or reload command. A program that is missing or writable by other users causes
-   * only a warning, so that session replication can still start. The program is checked again
-   * before each run.
+   * Reads the command that checks a file set or reloads the service that uses it.
+   *
+   * <p>If the program is missing or writable by other users, only a warning is recorded, so that
+   * session replication can still start. The program is checked again before each run.
+   *
+   * @param programs receives the program's path under {@code key}
    */
   private List<String> readCommand(
       ConfigSection fileSetSection,

@@ -112,6 +112,8 @@ final class ReplicatedPathValidator {
    * valid.
    *
    * @param name describes the directory in error messages, after the words "overlaps with"
+   * @param programs the programs that ssyncd runs for this directory, by configuration key; the
+   *     directory must not contain them
    */
   Optional<String> validateAndReservePath(String name, Path path, Map<String, Path> programs) {
     if (!path.isAbsolute()) {
@@ -168,7 +170,7 @@ final class ReplicatedPathValidator {
       try {
         return at.toRealPath().resolve(at.relativize(absolute)).normalize();
       } catch (IOException e) {
-        continue; // This prefix does not exist, so try its parent.
+        continue; // This part of the path does not exist, so try its parent directory.
       }
     }
     return absolute;

@@ -40,11 +40,11 @@ record DatasetCatalogue(
   /**
    * The state of one member's replica, as recorded in the Raft log.
    *
-   * @param newestComplete the newest snapshot that the member has completely
-   * @param diverged whether that snapshot is missing from the history of the leader's dataset
-   * @param offeredOrRollbackTarget the snapshot last offered to the member, which the member may
-   *     have pulled by now. For a diverged replica, the snapshot to which the replica must roll
-   *     back
+   * @param newestComplete the newest snapshot that the member has received in full
+   * @param diverged whether that snapshot is missing from the history of the leader's dataset, as
+   *     can happen after a failover
+   * @param offeredOrRollbackTarget if the replica has diverged, the snapshot to which it must roll
+   *     back; otherwise the last snapshot that the member was offered, and may have pulled by now
    * @param lastContactMs when the member was last reachable
    */
   record ReplicaState(
@@ -81,8 +81,9 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns the known snapshot generations from which the leader's writable dataset descends. They
-   * include pruned generations that are still recorded for a replica.
+   * Returns the known snapshots in the history of the leader's writable dataset. These are the
+   * retained snapshots, plus already pruned snapshots that a replica still needs as the base of an
+   * incremental transfer.
    */
   Stream<Generation> snapshotsInLiveDatasetHistory() {
     return Stream.concat(
@@ -112,17 +113,18 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns whether the snapshot was taken by the leader that wrote this catalogue, and is newer
-   * than every snapshot committed to the Raft log.
+   * Returns whether the snapshot was taken but never committed to the Raft log. That is the case if
+   * it comes from the leader that wrote this dataset metadata, and is newer than every snapshot
+   * listed here.
    */
   boolean isUncommittedSnapshot(GenerationName name) {
     return name.epoch() == epoch && name.number() > newest().name().number();
   }
 
   /**
-   * Returns a copy of this catalogue that lists the given snapshot as the newest. If the data has
-   * not changed, the caller passes the existing newest snapshot, with an updated time of the last
-   * check for changes.
+   * Returns a copy of this dataset metadata that lists the given snapshot as the newest. If that
+   * snapshot is already listed, its entry is replaced. The leader uses this to update {@link
+   * Generation#lastConfirmedCurrentMs} when the data has not changed.
    */
   DatasetCatalogue withNewest(Generation newest) {
     List<Generation> next = new ArrayList<>(generations.stream().filter(newest::isAfter).toList());
@@ -158,16 +160,22 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns a copy for a new leadership term of the member on which the dataset is already live.
+   * Returns a copy of this dataset metadata for the case that the member with the writable dataset
+   * is elected leader again.
+   *
+   * @param newEpoch the Raft log index at which the new leadership began
    */
   DatasetCatalogue withEpoch(long newEpoch) {
     return new DatasetCatalogue(newEpoch, liveMember, liveId, origin, generations, replicas);
   }
 
   /**
-   * Returns the catalogue after a failover in which member {@code newLeader} makes snapshot {@code
-   * promotedSnapshot} writable. Later snapshots are removed from the catalogue, and replicas that
+   * Returns the dataset metadata after a failover in which {@code newLeader} makes {@code
+   * promotedSnapshot} writable. Later snapshots are removed from the metadata, and replicas that
    * contain them are marked as diverged.
+   *
+   * @param newEpoch the Raft log index at which the new leadership began
+   * @param newLiveDatasetId the ZFS GUID or btrfs UUID of the new writable dataset
    */
   DatasetCatalogue afterFailover(
       long newEpoch,

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Connects a member's dataset replication to the Raft log as an additional state machine. A witness
- * stores only the dataset catalogues, and no data.
+ * (a member that only votes) stores the datasets' metadata, but none of their data.
  */
 public final class DatasetClusterService implements ClusterService, Datasets {
   /** Identifies this service's entries in the Raft log. See {@link ClusterService#code}. */

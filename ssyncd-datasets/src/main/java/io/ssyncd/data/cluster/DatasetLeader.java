@@ -38,15 +38,17 @@ final class DatasetLeader {
   private volatile @Nullable LeadershipTerm latestTerm;
 
   /**
-   * The failover that makes the dataset writable on this member after its election; null before the
-   * first attempt. Retries reuse this object unless the dataset's metadata in the Raft log has
-   * changed.
+   * The current attempt to make the dataset writable on this member after its election; null before
+   * the first attempt. A retry continues with the same object, unless the dataset's metadata in the
+   * Raft log has changed.
    */
   private @Nullable DatasetTakeover takeover;
 
   /**
    * One period of this member's leadership.
    *
+   * @param epoch the Raft log index at which the leadership began
+   * @param fence tells whether this leadership still lasts
    * @param ready completes when the dataset is writable on this member, or at once if replication
    *     of the dataset has not been started
    */
@@ -69,6 +71,8 @@ final class DatasetLeader {
   /**
    * Records that this member has become the leader. Any thread may call this method.
    *
+   * @param epoch the Raft log index at which the leadership began
+   * @param fence tells whether this leadership still lasts
    * @return a future that completes when the dataset is writable on this member, or at once if
    *     replication of the dataset has not been started
    */
@@ -93,12 +97,12 @@ final class DatasetLeader {
   }
 
   /**
-   * Starts replicating this member's copy of the dataset, and returns the newest snapshot
-   * generation.
+   * Starts replicating this member's copy of the dataset to the other members, and returns the
+   * newest snapshot.
    *
-   * @param force whether to restart replication if it has already been started
-   * @param scheduleCycle schedules a replication cycle; called once the start is committed to the
-   *     Raft log, so that replication continues even if the rest of this method fails
+   * @param force whether to start over if the dataset is already replicated
+   * @param scheduleCycle schedules the periodic replication. It is called as soon as the start is
+   *     committed to the Raft log, so that replication continues even if this method fails later.
    */
   Generation startReplication(boolean force, Runnable scheduleCycle) throws IOException {
     cluster.awaitReadBarrier();
@@ -134,7 +138,7 @@ final class DatasetLeader {
     return captured;
   }
 
-  /** Commits a snapshot that an operator has requested. */
+  /** Takes a snapshot on request, outside the periodic schedule, and records it in the Raft log. */
   DatasetSnapshotResponse takeSnapshotOnRequest() throws IOException {
     Generation captured = takeAndCommitSnapshot(requireLeadership(), SyncMode.FORCED);
     // Refresh the disk status now, so that a warning about unreplicated mounts or subvolumes
@@ -170,9 +174,9 @@ final class DatasetLeader {
       applications.onDatasetLive(name);
       term.ready().complete(null);
     } else {
-      // The dataset is already writable on this member. Repeat the activation anyway, in order to
-      // remount any child dataset that has been unmounted. Otherwise, files written below that
-      // child's mount point would not be replicated.
+      // The dataset is already writable on this member, but one of its child datasets may have been
+      // unmounted since. Mount any such child again, because files written below its mount point
+      // would otherwise not be replicated.
       local.disk.makeAvailableToApplications(term.epoch());
     }
     if (mode == SyncMode.ROUTINE) {
@@ -203,8 +207,10 @@ final class DatasetLeader {
   }
 
   /**
-   * Waits until the operator's hook scripts have stopped the programs that write to the dataset,
-   * {@code abort} returns true, or the timeout expires.
+   * Waits until the operator's hook scripts have stopped the programs that write to the dataset. On
+   * timeout, logs a warning and returns normally.
+   *
+   * @param abort ends the wait early by returning true
    */
   void awaitApplicationsStopped(BooleanSupplier abort) throws IOException {
     if (!BlockingWaits.pollUntil(

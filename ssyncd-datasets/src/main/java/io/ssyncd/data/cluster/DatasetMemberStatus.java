@@ -23,10 +23,11 @@ import java.util.TreeMap;
  */
 record DatasetMemberStatus(int port, SortedMap<String, LocalCopyState> sets) {
   /**
-   * The state of one dataset on the reporting member.
+   * The state of one dataset, as a member reports it to the other members.
    *
-   * @param failing whether the last replication cycle failed
-   * @param empty whether the failed cycle also found no complete snapshot on the member's disk
+   * @param live whether the dataset is writable on the member
+   * @param failing whether the member's last replication cycle failed
+   * @param empty whether that cycle failed and the member has no complete snapshot on disk
    * @param incomplete whether the dataset is writable on the member and has nested subvolumes or
    *     mounts that are not replicated
    */

@@ -21,9 +21,9 @@ final class DatasetReplicaUpdater {
   private volatile boolean livePathBlocked;
 
   /**
-   * The snapshot generation whose transfer was interrupted; null if there is none. That transfer is
-   * resumed before a newer one starts, because no transfer might otherwise ever complete over an
-   * unreliable link.
+   * The snapshot whose transfer was interrupted; null if there is none. That transfer is resumed
+   * before a newer snapshot is pulled. Over an unreliable link, always starting again with the
+   * newest snapshot might never finish.
    */
   private @Nullable Generation interruptedGeneration;
 
@@ -38,6 +38,8 @@ final class DatasetReplicaUpdater {
   /**
    * Returns a client that pulls this dataset from another member. The client is closed
    * automatically when the leader changes.
+   *
+   * @param epoch the Raft log index at which the current leadership began
    */
   RemoteDatasetClient connect(String member, long epoch, TransferThrottle throttle)
       throws IOException {
@@ -48,17 +50,19 @@ final class DatasetReplicaUpdater {
   }
 
   /**
-   * Returns whether the last replication cycle failed in one of two steps: moving data away from
-   * the writable dataset's location, or rolling back the replica. A failover to this member needs
-   * the same two steps, so it would fail too.
+   * Returns whether the last replication cycle could not prepare the local disk. The preparation
+   * frees the location of the writable dataset and rolls back a diverged replica. A failover to
+   * this member needs the same preparation, so it would fail too.
    */
   boolean hasFailedToPrepareLocalDisk() {
     return livePathBlocked;
   }
 
   /**
-   * Aborts the running transfer if it began before the given leader epoch. The former leader may
-   * have crashed, and the transfer would otherwise block for the read timeout of one minute.
+   * Aborts the running transfer if it began under an earlier leader. That leader may have crashed,
+   * and the transfer would then block for the read timeout of one minute.
+   *
+   * @param epoch the Raft log index at which the current leadership began
    */
   void cancelTransferFromEarlierEpoch(long epoch) {
     ActiveConnection now = activeConnection;
@@ -105,8 +109,8 @@ final class DatasetReplicaUpdater {
     DatasetCatalogue now = cluster.requireCatalogue(local.name);
     if (now.epoch()
         == catalogue
-            // Prune old snapshots only if the leader epoch has not changed during the transfer,
-            // because a new leader may have discarded the snapshot that was just pulled.
+            // Prune old snapshots only if no new leader has taken over during the transfer, because
+            // a new leader may have discarded the snapshot that was just pulled.
             .epoch()) {
       local.prune(now, heldGeneration);
       if (mode
@@ -129,9 +133,9 @@ final class DatasetReplicaUpdater {
           offer -> local.pull(new OfferedGeneration(offered.generation(), offer), catalogue));
       return offered.generation();
     } catch (IOException e) {
-      // If the connection broke, remember the snapshot so that its transfer is resumed. Do not
-      // resume after a DatasetException (a local file system error, such as too much data), because
-      // a newer snapshot may not cause that error.
+      // If the connection broke, remember the snapshot so that the next attempt resumes its
+      // transfer. After a local file system error (DatasetException), such as a full disk, start
+      // again instead, because a newer snapshot may not cause that error.
       interruptedGeneration = e instanceof DatasetException ? null : offered.generation();
       throw e;
     }

@@ -54,7 +54,8 @@ final class DatasetStandby {
   }
 
   /**
-   * Pulls the newest committed snapshot generation at an operator's request.
+   * Handles an operator's request to update this member's replica now. Pulls the newest snapshot
+   * that the Raft log lists.
    *
    * @param scheduleCycle schedules a regular replication cycle, which then runs after the transfer
    */

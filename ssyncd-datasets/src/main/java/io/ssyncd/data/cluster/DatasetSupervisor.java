@@ -196,8 +196,9 @@ final class DatasetSupervisor {
       boolean knownIncomplete = view.hasUnreplicatedParts(set, cluster.requireCatalogue(set));
       try {
         // Cancel the leadership transfer if this snapshot reveals a new mount or subvolume inside
-        // the dataset. Its data is not replicated, so the next leader would lack that data. The
-        // earlier readiness check of the next leader could not have known this.
+        // the dataset. Such data is not replicated, so the next leader would lack it. Check this
+        // here, because the mount or subvolume was still unknown when the next leader was judged
+        // ready.
         if (takeSnapshotOnLeader(set).hasUnreplicatedParts() && !knownIncomplete) {
           throw DatasetException.refused(
               "The handover was cancelled, because dataset "

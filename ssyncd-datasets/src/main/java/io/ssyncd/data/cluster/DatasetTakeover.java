@@ -61,8 +61,10 @@ final class DatasetTakeover {
 
   /**
    * Makes the dataset writable on this new leader, and returns the dataset's updated metadata. The
-   * takeover is committed to the Raft log before the dataset becomes writable, so a deposed leader
-   * cannot make its copy writable.
+   * takeover is committed to the Raft log first. A deposed leader cannot commit, and so cannot make
+   * its copy writable.
+   *
+   * @param leaderEpoch the Raft log index at which this member's leadership began
    */
   DatasetCatalogue takeOverDataset(long leaderEpoch) throws IOException {
     epoch = leaderEpoch;
@@ -109,9 +111,10 @@ final class DatasetTakeover {
   }
 
   /**
-   * Returns the newest complete snapshot on this disk, or null if there is none. A snapshot that an
-   * earlier attempt of this failover pulled is included even if the Raft log does not list it,
-   * because the member that sent it may no longer be reachable.
+   * Returns the newest complete snapshot on this disk, or null if there is none.
+   *
+   * <p>A snapshot that this failover has already pulled counts even if the Raft log does not list
+   * it. Its sender may have become unreachable, so it could not be pulled again.
    */
   private @Nullable Generation findNewestLocalGeneration() throws IOException {
     return newestLocal != null && local.disk.snapshots().contains(newestLocal.snapshot())
@@ -140,9 +143,9 @@ final class DatasetTakeover {
         } else if (offered != null
             && newestLocal != null
             && newestLocal.snapshot().equals(offered.generation().snapshot())) {
-          // This member already has the offered snapshot, so no transfer is needed. Take over only
-          // the sender's metadata, which says when the snapshot was last known to equal the
-          // writable dataset.
+          // This member already has the offered snapshot, so no transfer is needed. Copy only the
+          // sender's metadata, which says when the snapshot was last known to equal the writable
+          // dataset.
           newestLocal = offered.generation();
         }
         return;
@@ -161,9 +164,10 @@ final class DatasetTakeover {
         if (System.nanoTime() - retryDeadlineNanos > 0
             || BlockingWaits.pollUntil(() -> !cluster.isReachable(member), RETRY_DELAY)) {
           if (hasNewer && cluster.isReachable(member) && !yieldedOnce) {
-            // A reachable member has newer data, but pulling that data keeps failing. Abort this
-            // failover once, so that another member can become leader. If this member has to try
-            // again, it uses its own older replica, because old data is better than none.
+            // A reachable member has newer data, but pulling it keeps failing. The first time this
+            // happens, abort the failover, so that another member can become leader. The second
+            // time, continue with this member's older replica, because old data is better than
+            // none.
             yieldedOnce = true;
             throw e;
           }

@@ -87,9 +87,12 @@ final class DatasetWorker {
   }
 
   /**
-   * Called when this member becomes the leader. Returns a future that completes when the dataset is
-   * writable on this member. The future completes immediately if no operator has started
-   * replication of the dataset.
+   * Called when this member becomes the leader.
+   *
+   * @param epoch the Raft log index at which the leadership began
+   * @param fence tells whether this leadership still lasts
+   * @return a future that completes when the dataset is writable on this member, or at once if no
+   *     operator has started replication of the dataset
    */
   CompletableFuture<Void> onPromoted(long epoch, WriteOrder.Fence fence) {
     CompletableFuture<Void> ready = leader.beginTerm(epoch, fence);
@@ -171,9 +174,12 @@ final class DatasetWorker {
   }
 
   /**
-   * Queues a new leader's handover request for the dataset's worker thread. That thread takes the
-   * dataset offline and offers its final snapshot; see {@link
+   * Queues a new leader's request to hand over the dataset. The dataset's worker thread then takes
+   * the dataset offline and offers its final snapshot; see {@link
    * SnapshotOfferProvider#handOverToNewLeader}.
+   *
+   * @param epoch the Raft log index at which the new leadership began
+   * @param catalogue the new leader's copy of the dataset's metadata
    */
   Future<Optional<OfferedGeneration>> submitHandoverRequest(
       long epoch, DatasetCatalogue catalogue) {
@@ -300,9 +306,10 @@ final class DatasetWorker {
         local.disk.checkHostRequirements();
       }
       local.disk.recoverInterruptedOperations(catalogue.epoch());
-      // Determine whether this member has usable data for the dataset. On the current leader, any
-      // dataset at the writable location counts, even one that an operator has swapped in. The
-      // member thus stays leader until the operator runs "ssyncdctl data start --force".
+      // Determine whether this member has usable data: the writable dataset or a complete replica.
+      // If an operator has replaced the writable dataset on the current leader with another one,
+      // the replacement counts too. The member therefore stays leader, and the operator can run
+      // "ssyncdctl data start --force" on it.
       String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveDatasetId() : null;
       state.hasData =
           (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveId())))

@@ -64,8 +64,8 @@ final class LocalDataset {
   }
 
   /**
-   * Takes a snapshot if the data has changed, and returns the new or previous generation that
-   * equals the current data.
+   * Takes and returns a new snapshot if the data has changed. Otherwise returns the previous
+   * snapshot, marked as still current.
    */
   Generation snapshotIfChanged(DatasetCatalogue catalogue, SyncMode mode) throws IOException {
     long nowMs = System.currentTimeMillis();
@@ -94,8 +94,8 @@ final class LocalDataset {
   }
 
   /**
-   * Takes the writable dataset offline, so that a new leader can take it over. Returns its final
-   * snapshot generation, or null if this disk has none.
+   * Takes the writable dataset offline, so that a new leader can take it over. Returns the final
+   * snapshot for that leader to pull, or null if this disk has none.
    */
   @Nullable Generation takeOfflineForNewLeader(DatasetCatalogue catalogue) throws IOException {
     if (!hasLiveDataset(catalogue)) {
@@ -119,8 +119,8 @@ final class LocalDataset {
   }
 
   /**
-   * Returns the last snapshot generation that this member took as the leader, even if it was never
-   * committed to the Raft log.
+   * Returns the last snapshot that this member took as the leader, even if the snapshot was never
+   * recorded in the Raft log.
    */
   @Nullable Generation findLastTakenGeneration(DatasetCatalogue catalogue) throws IOException {
     return findUncommittedGeneration(catalogue, disk.snapshots())
@@ -128,8 +128,9 @@ final class LocalDataset {
   }
 
   /**
-   * Takes offline any dataset that occupies the path of the writable copy. Changes since its last
-   * snapshot are saved in a local snapshot that is not replicated.
+   * Frees the location at which applications use the dataset, by taking offline whatever dataset is
+   * there. If that is the replicated dataset, its changes since the last snapshot are saved in a
+   * local snapshot that is not replicated.
    */
   void takeLiveDatasetOffline(DatasetCatalogue catalogue) throws IOException {
     if (disk.liveDatasetId() == null) {
@@ -137,9 +138,8 @@ final class LocalDataset {
     }
     disk.takeOffline(catalogue.epoch());
     if (disk.liveDatasetId()
-        // Check whether the dataset still exists. If it was not the replicated dataset, taking it
-        // offline has moved it away. If it still exists, it is the replicated dataset and needs a
-        // final snapshot.
+        // Unrelated data has been moved away by takeOffline and no longer has an ID here. A
+        // remaining ID therefore belongs to the replicated dataset, which needs a final snapshot.
         != null) {
       List<DatasetSnapshot> held = disk.snapshots();
       GenerationName last = nextGenerationName(0, catalogue.newest().name().number(), held);
@@ -177,8 +177,8 @@ final class LocalDataset {
   }
 
   /**
-   * Prepares a complete snapshot generation to become the writable dataset, and returns the ID that
-   * the writable dataset will have.
+   * Prepares to turn a complete local snapshot into the writable dataset. Returns the ZFS GUID or
+   * btrfs UUID that the writable dataset will have.
    */
   String prepareToGoLive(Generation from, DatasetCatalogue catalogue) throws IOException {
     rollBackToSnapshot(disk.snapshots(), Optional.of(from.snapshot()), catalogue);
@@ -276,9 +276,10 @@ final class LocalDataset {
   }
 
   /**
-   * Returns the newest local snapshot, provided that it was never committed to the Raft log. Its
-   * creation time is unknown, so the result uses the time at which the last committed snapshot was
-   * last known to be up to date.
+   * Returns the newest local snapshot if it was never recorded in the Raft log, or else empty.
+   *
+   * <p>The creation time of such a snapshot is unknown. As an estimate, the result uses the time at
+   * which the last recorded snapshot was last confirmed to be current.
    */
   private static Optional<Generation> findUncommittedGeneration(
       DatasetCatalogue catalogue, List<DatasetSnapshot> held) {

@@ -4,7 +4,9 @@ import io.ssyncd.data.Generation;
 import io.ssyncd.data.SnapshotOffer;
 
 /**
- * A complete snapshot generation on some member, together with the handle through which its data
- * can be pulled.
+ * A complete snapshot that a member offers for transfer.
+ *
+ * @param generation the snapshot's metadata
+ * @param offer supplies the snapshot's data
  */
 record OfferedGeneration(Generation generation, SnapshotOffer offer) {}

@@ -57,10 +57,11 @@ final class RemoteDatasetClient implements AutoCloseable {
   }
 
   /**
-   * Reports this member's newest snapshot generation to the other member, and returns a newer
-   * generation that can be pulled, if any.
+   * Tells the other member which snapshot this member has, and returns a newer snapshot that can be
+   * pulled from it, if any.
    *
-   * @param toResume a generation whose interrupted transfer should be finished, if the other member
+   * @param heldGeneration this member's newest snapshot, or null if it has none
+   * @param toResume a snapshot whose interrupted transfer should be finished, if the other member
    *     still has it
    */
   Optional<OfferedGeneration> requestOffer(
@@ -83,8 +84,11 @@ final class RemoteDatasetClient implements AutoCloseable {
   }
 
   /**
-   * Asks the member on which the dataset was live to take it offline for the leader of {@code
-   * epoch}. Returns that member's final snapshot generation, if any, ready to be pulled.
+   * Asks the former leader to take its writable dataset offline, so that this member can take over.
+   * Returns the former leader's final snapshot, if any, ready to be pulled.
+   *
+   * @param epoch the Raft log index at which this member's leadership began
+   * @param catalogue this member's copy of the dataset's metadata
    */
   Optional<OfferedGeneration> requestHandover(long epoch, DatasetCatalogue catalogue)
       throws IOException {

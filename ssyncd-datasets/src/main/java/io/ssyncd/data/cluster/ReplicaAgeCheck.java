@@ -33,8 +33,8 @@ final class ReplicaAgeCheck {
   private String leader = "";
 
   /**
-   * The dataset's newest snapshot according to the Raft log. The leader commits this record again
-   * in every snapshot interval, even if no data has changed.
+   * The dataset's newest snapshot according to the Raft log. In every snapshot interval, the leader
+   * either commits a new snapshot or confirms that this one is still current.
    */
   private @Nullable Generation confirmed;
 
@@ -129,9 +129,11 @@ final class ReplicaAgeCheck {
   }
 
   /**
-   * Returns the expected time between snapshots. This is the locally configured interval, or the
-   * leader's observed interval if that is longer. The observed interval is the second longest of
-   * the recent gaps between the leader's commits, because the longest gap may have been an outage.
+   * Returns the expected time between snapshots: the locally configured interval, or the leader's
+   * actual interval if that is longer.
+   *
+   * <p>The leader's interval is estimated from the gaps between its recent commits. The second
+   * longest gap is used, because the longest may have been an outage.
    */
   private Duration effectiveInterval() {
     long usualNanos =

@@ -28,12 +28,12 @@ final class SnapshotOfferProvider {
   }
 
   /**
-   * Returns a snapshot generation that is newer than the requesting member's, if any. The leader
-   * first records the planned transfer in the Raft log, so that the snapshot is not pruned during
-   * the transfer.
+   * Returns a snapshot that is newer than the requesting member's, if any. The leader first records
+   * the planned transfer in the Raft log, so that the snapshot is not pruned during the transfer.
    *
-   * @param requesterNewest the newest generation that the requesting member has
-   * @param generationToResume a generation whose transfer the requesting member wants to resume
+   * @param requesterNewest the newest snapshot that the requesting member has
+   * @param generationToResume a snapshot whose interrupted transfer the requesting member wants to
+   *     resume
    */
   Optional<OfferedGeneration> offerNewerGeneration(
       String member, @Nullable Generation requesterNewest, @Nullable Generation generationToResume)
@@ -65,6 +65,7 @@ final class SnapshotOfferProvider {
    * Takes the writable dataset offline at a new leader's request, and returns its final snapshot
    * for that leader to pull.
    *
+   * @param epoch the Raft log index at which the new leadership began
    * @param catalogue the new leader's copy of the dataset's replicated metadata, needed because
    *     this member may have stopped Raft already
    */

@@ -1,6 +1,10 @@
 package io.ssyncd.data.cluster;
 
-/** Selects how strictly a snapshot or a pull must capture the latest data. */
+/**
+ * Distinguishes periodic dataset replication from a snapshot or transfer that was explicitly
+ * requested. The mode decides whether a snapshot must include the very latest writes, and whether
+ * low disk space pauses the work.
+ */
 enum SyncMode {
   /**
    * The mode of periodic replication, which pauses while free space is below {@code data.min-free}.

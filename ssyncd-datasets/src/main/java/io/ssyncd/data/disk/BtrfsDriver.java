@@ -71,10 +71,10 @@ final class BtrfsDriver implements DatasetDriver {
   private @Nullable TakenSnapshot lastTaken;
 
   /**
-   * A snapshot that {@link #takeSnapshot} took.
+   * Describes a snapshot created by {@link #takeSnapshot}.
    *
-   * @param snapshotWithSameData the name of the previous snapshot if the data had not changed;
-   *     otherwise this snapshot's own name
+   * @param snapshotWithSameData the name of the previous snapshot if both have the same data;
+   *     otherwise equal to {@code name}
    */
   private record TakenSnapshot(
       GenerationName name, GenerationName snapshotWithSameData, long btrfsTransactionId) {}
@@ -280,8 +280,8 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public String prepareToPromoteReplica(GenerationName newest, long epoch) throws IOException {
-    // Move existing data away from the live path now. If that fails, the failover is aborted before
-    // it is committed to the Raft log.
+    // Free the location of the writable dataset now, before the failover is committed to the Raft
+    // log. If the existing data cannot be moved away, the failover can then still be aborted.
     moveExistingDataAwayFromLivePath(epoch);
     preservedCopies.preserve(offlinePath, epoch);
     lastTaken = null;
@@ -332,8 +332,8 @@ final class BtrfsDriver implements DatasetDriver {
     if (base.equals(part.id())) {
       return;
     }
-    // Move away any existing snapshot with the name of the incoming one. Such a snapshot is left
-    // over from an earlier cluster, so it becomes a preserved copy instead of being overwritten.
+    // A local snapshot with the same name as the incoming one is left over from an earlier cluster.
+    // Rename it and keep it for the operator, instead of overwriting it.
     preservedCopies.preserve(snapshotPath(name), epoch);
     snapshotInfoCache.remove(name);
     try {

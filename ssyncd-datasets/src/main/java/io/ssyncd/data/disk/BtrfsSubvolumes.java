@@ -57,9 +57,9 @@ final class BtrfsSubvolumes {
     String receivedUuid = field.apply("Received UUID");
     boolean received = !receivedUuid.equals("-");
     long created = Long.parseLong(field.apply("Gen at creation"));
-    // Read "Receive transid" to detect whether a snapshot inherited its "Received UUID" from its
-    // source subvolume. An inherited "Receive transid" is lower than the transaction that created
-    // the snapshot. The field is null with btrfs-progs before 5.14.2.
+    // A snapshot can inherit the "Received UUID" of its source subvolume. In that case the
+    // snapshot's "Receive transid" is lower than the transaction that created the snapshot.
+    // btrfs-progs before 5.14.2 does not print "Receive transid", so the value may be null.
     String receivedIn = fields.get("Receive transid");
     return new Subvolume(
         Long.parseLong(field.apply("Subvolume ID")),

@@ -181,9 +181,9 @@ final class ZfsDriver implements DatasetDriver {
       throw new DatasetException(
           DatasetException.FailureReason.BUSY, pool.live + " is in use by " + overlay.get());
     }
-    // Check whether the dataset that applications use is really the replicated one. A failover
-    // renames the replica to the name that applications use, so the replicated dataset never exists
-    // under both names. If the replica still exists, the other dataset is unrelated.
+    // A failover renames the replica to the live name, which applications use. The replicated
+    // dataset therefore never exists under both names. If the replica still exists, the dataset
+    // with the live name is an unrelated one.
     boolean isUnrelatedDataset = pool.exists(pool.replica);
     if (!isUnrelatedDataset) {
       for (ZfsDatasetInfo part :

@@ -143,8 +143,9 @@ final class ZfsMountPointInspector {
   }
 
   /**
-   * Returns the mount points that are still plain directories of the host, because their dataset is
-   * not mounted. Mount points nested below another returned mount point are omitted.
+   * Returns the mount points at which neither the live dataset nor its replica is mounted, and
+   * which are therefore plain directories of the host. Omits mount points that lie below another
+   * mount point of the dataset.
    */
   private List<MountPoint> findUnmountedTopLevelMountPoints() {
     List<Path> mounted =

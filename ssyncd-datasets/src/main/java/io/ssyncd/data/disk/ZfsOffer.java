@@ -110,8 +110,10 @@ final class ZfsOffer implements SnapshotOffer {
   }
 
   /**
-   * Returns the arguments to resume a send, after validating the token. A token can refer to any
-   * snapshot in the pool, so its GUID is checked; the name in the token is only a hint.
+   * Validates a ZFS resume token, and returns the {@code zfs} arguments that resume the interrupted
+   * send. A token could refer to any snapshot in the pool, so this method checks the snapshot GUID
+   * in the token. The snapshot name in the token is not trusted, because ZFS treats it only as a
+   * hint.
    */
   private List<String> resumeSendArguments(String token) throws IOException {
     List<String> contents;

@@ -91,9 +91,9 @@ final class ZfsPreservedCopies {
     List<String> taken = new ArrayList<>(pool.usedPreservedCopyNames());
     String copyName = null;
     for (String name :
-        // Check whether an earlier attempt to move this directory was interrupted, and if so reuse
-        // the name that it chose. Each attempt first creates an empty marker dataset with that
-        // name, and then moves the directory.
+        // Reuse the name that an interrupted attempt chose for this preserved copy. Such an attempt
+        // has created the empty dataset that records the directory's new path, but has not moved
+        // the directory yet.
         taken) {
       if (pool.copyNames.isPreservedCopyName(name)
           && preservedDirectory(name).equals(Optional.of(hiddenSiblingPath(path, name)))
@@ -173,9 +173,9 @@ final class ZfsPreservedCopies {
   }
 
   /**
-   * Returns the directory to which files were moved for the named copy, if the copy consists of
-   * files that were in the way of a mount. The path comes from a ZFS property. It is trusted only
-   * if the directory is named after the copy.
+   * Returns the directory that holds a preserved copy's files, if the copy was made by moving files
+   * off a mount point. The path is read from a ZFS property, and is ignored unless the directory is
+   * named after the copy.
    */
   private Optional<String> preservedDirectory(String name) throws IOException {
     String dataset = pool.copies + "/" + name;

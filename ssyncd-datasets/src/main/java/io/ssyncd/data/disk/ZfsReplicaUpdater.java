@@ -39,7 +39,8 @@ final class ZfsReplicaUpdater {
   private static final Pattern PATH = Pattern.compile("(/[A-Za-z0-9_.: -]+)*");
 
   /**
-   * The maximum number of attempts if another tool keeps taking a snapshot just as a stream ends.
+   * The maximum number of attempts to receive a stream. An attempt fails if another tool takes a
+   * snapshot of the receiving dataset just as the stream ends.
    */
   private static final int MAX_ATTEMPTS = 4;
 
@@ -136,9 +137,9 @@ final class ZfsReplicaUpdater {
    * received streams.
    */
   static void discardPartialTransfers(ZfsPool pool, long epoch) throws IOException {
-    // Finish any interrupted renames before destroying the staging dataset, which holds newly
-    // received datasets. While being renamed, existing child datasets of the replica can be located
-    // there too, and they must not be destroyed.
+    // Finish any interrupted renames first. A rename can temporarily move existing child datasets
+    // of the replica into the staging dataset, the parent of newly received datasets. Those
+    // children must not be destroyed together with the staging dataset.
     new ZfsReplicaRestructurer(pool).completePendingChanges(epoch);
     ZfsCleanup deletion = new ZfsCleanup(pool);
     for (ZfsDatasetInfo part : listDatasetsWithInterruptedReceive(pool)) {
@@ -276,8 +277,9 @@ final class ZfsReplicaUpdater {
   }
 
   /**
-   * Returns the replica's datasets, after rewinding them to the newest generation that the sender
-   * also has. This avoids a full copy if the sender has lost the replica's newest generation.
+   * Rolls the replica back to the newest snapshot that the sender also has, and returns the
+   * replica's datasets. This avoids a full transfer if the sender has lost the replica's newest
+   * snapshot.
    */
   private List<ZfsDatasetInfo> rollBackReplicaToCommonSnapshot() throws IOException {
     List<ZfsDatasetInfo> replicaTree = pool.listTree(pool.replica);

@@ -34,7 +34,7 @@ final class ZfsSnapshotPruner {
    */
   private final Set<String> origins;
 
-  /** A new snapshot whose data was found to equal that of the previous snapshot, {@code base}. */
+  /** A new snapshot whose data equals that of the previous snapshot. */
   record UnchangedSnapshot(GenerationName name, GenerationName identicalPreviousSnapshot) {}
 
   /**
@@ -117,9 +117,8 @@ final class ZfsSnapshotPruner {
   }
 
   /**
-   * Returns a proof that a snapshot is safe to delete, for a snapshot that exists on child datasets
-   * but not on the top-level dataset. The proof is valid only if a later snapshot on this disk
-   * supersedes that snapshot.
+   * Checks whether a snapshot that exists only on child datasets, and not on the top-level dataset,
+   * is safe to delete. It is safe only if a later snapshot on this disk supersedes it.
    */
   private SafeToDeleteProof proveChildOnlySnapshotIsSafeToDelete(GenerationName name) {
     List<DatasetSnapshot> line = new ArrayList<>(List.of(new DatasetSnapshot(name, "", 0)));

@@ -108,8 +108,8 @@ final class ZfsStreamReceiver {
 
   /**
    * Destroys the snapshots that other tools took during the transfer, newest first. Stops at the
-   * first snapshot that cannot be destroyed. For example, ZFS receives into a temporary clone, and
-   * the snapshot from which that clone was made cannot be destroyed.
+   * first one that differs from the last replicated snapshot or cannot be destroyed. For example,
+   * ZFS refuses to destroy the origin of the temporary clone into which it receives the stream.
    */
   private void destroyNewSnapshots(ZfsDatasetInfo target) throws IOException {
     List<SnapshotOrBookmark> earlier =

@@ -19,8 +19,8 @@ final class ConflictCopyDismisser {
     if (!sets.peerStates().setNames().contains(set)) {
       throw new IllegalArgumentException("no member has a file set named " + set);
     }
-    // Poll the members first, so that the request reaches every member that currently reports
-    // conflict copies.
+    // Refresh the members' states first, because the dismiss request is sent only to members that
+    // report conflict copies.
     return sets.peerStates()
         .refresh()
         .thenCompose(refreshed -> dismissOnMembersWithCopies(sets, set))

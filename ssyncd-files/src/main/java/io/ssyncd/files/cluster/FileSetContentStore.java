@@ -125,8 +125,9 @@ final class FileSetContentStore {
   }
 
   /**
-   * Protects a stored manifest and its contents from garbage collection, replacing the set's
-   * previous pin for the same purpose.
+   * Pins a stored manifest, which protects it and its file contents from garbage collection. A file
+   * set has at most one pinned manifest for each {@code pinPurpose}, such as its last scan. The new
+   * manifest replaces the previous one.
    */
   void pin(String set, String pinPurpose, Hash manifest) {
     pins.put(set + '/' + pinPurpose, manifest);
@@ -168,9 +169,10 @@ final class FileSetContentStore {
 
   /**
    * Returns the hashes of the manifests whose file contents the given member must keep on disk.
-   * Members keep the contents of all versions in the history, with one exception: only the author
-   * keeps a version that was discarded before it went live. Such a version may have failed by
-   * filling another member's disk.
+   *
+   * <p>Members keep the contents of every version in the history. The exception is a version that
+   * was discarded before it was installed: only the member that published it keeps it, because it
+   * may have been discarded for filling another member's disk.
    */
   Set<Hash> manifestsRetainedBy(String member) {
     return manifestHashesOfMatchingVersions(

@@ -259,9 +259,9 @@ final class FileSetPublisher {
   /**
    * Returns whether this member has the cluster's current file set version installed.
    *
-   * <p>Also returns true if the cluster has rolled back to its current version, but this member
-   * still has the failed newer version. A member may be unable to roll back, for example if an
-   * upgraded service rejects its old configuration.
+   * <p>Also returns true if this member still has a failed version, which the cluster has rolled
+   * back to the current one. A member may be unable to roll back, for example if an upgraded
+   * service rejects its old configuration.
    */
   private boolean hasAppliedCurrentVersion(FileSetVersionHistory history) {
     FileSetVersion live = history.find(tree.liveVersion());

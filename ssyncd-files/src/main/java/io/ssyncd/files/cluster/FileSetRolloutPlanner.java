@@ -129,10 +129,10 @@ final class FileSetRolloutPlanner {
         return createStateChangeEntry(live, State.BACK, member.name() + ": " + progress.reason());
       }
       if (state == null || state.liveVersion() != live.number()) {
-        // The member whose turn it is to reload has not installed the new version yet, for example
-        // because it was unreachable. Wait for that member. Skip it if it has refused the version
-        // or the timeout has expired: once a version is live, such a refusal no longer stops the
-        // rollout.
+        // It is this member's turn to reload, but it has not installed the new version yet, for
+        // example because it was unreachable. Wait for it, unless it has refused the version or the
+        // timeout has expired. In those cases skip the member, because a refusal to prepare a
+        // version no longer stops the rollout once members have begun to install it.
         if (state != null
                 && state
                     .prepared()

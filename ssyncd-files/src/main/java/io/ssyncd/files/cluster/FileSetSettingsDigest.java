@@ -24,9 +24,9 @@ import org.slf4j.LoggerFactory;
  */
 record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
   /**
-   * The label under which a mismatch in the setting {@code exclude} or {@code only} is reported.
-   * The two settings are hashed together. A member that runs ssyncd 1.0.0, which does not know
-   * {@code only}, therefore still notices a mismatch.
+   * The name that warnings show if members differ in the setting {@code exclude} or {@code only}.
+   * The two settings share one hash, so that even ssyncd 1.0.0, which does not know {@code only},
+   * notices a difference in that setting.
    */
   static final String SELECTION_KEY = "exclude or only";
 
@@ -35,7 +35,10 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
   private static final List<String> KEYS =
       List.of("path", "members", "check", "reload", "collect", SELECTION_KEY, "settle", "keep");
 
-  /** Hashes the settings without accessing the disk. The directory ID is left empty. */
+  /**
+   * Returns a digest of the file set's settings, without accessing the disk. Call {@link
+   * #withDirectoryId} to also identify the file set's directory.
+   */
   static FileSetSettingsDigest of(FileSet set) {
     return new FileSetSettingsDigest(
         Stream.of(
@@ -64,8 +67,9 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
   }
 
   /**
-   * Returns a copy that also identifies the directory at {@code path}, by boot ID, device and
-   * inode.
+   * Returns a copy of this digest with an ID for the directory at {@code path}. The ID consists of
+   * the host's boot ID and the directory's device and inode, so it reveals whether two members
+   * share one directory.
    */
   FileSetSettingsDigest withDirectoryId(Path path) {
     try {

@@ -148,8 +148,8 @@ final class FileSetVersionInstaller {
   }
 
   /**
-   * Verifies the stored contents of the live version, and rebuilds damaged contents from the live
-   * directory.
+   * Verifies the blob store's copy of the installed version, which a rollback needs. Damaged parts
+   * are rebuilt from the live directory.
    */
   void verifyAndRepairInstalledVersionBlobs() {
     installer.verifyRollbackCopy();

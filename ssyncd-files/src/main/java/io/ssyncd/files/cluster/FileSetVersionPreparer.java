@@ -39,8 +39,8 @@ final class FileSetVersionPreparer {
    * Creates a preparer with no version staged.
    *
    * @param reportState publishes this member's state to the other members
-   * @param onAcceptedVersionFailed called if this member cannot stage a version again after having
-   *     accepted it
+   * @param onAcceptedVersionFailed called if staging fails for a version that this member had
+   *     already staged and checked successfully
    */
   FileSetVersionPreparer(
       LocalTree tree,

@@ -74,8 +74,8 @@ final class FileSetVersionSwitcher {
   }
 
   /**
-   * Interrupts the given thread as soon as no version switch is in progress. Any thread may call
-   * this method.
+   * Waits until no version is being installed, and then interrupts the given thread. Any thread may
+   * call this method.
    */
   void interrupt(Thread thread) {
     switchLock.lock();
@@ -95,10 +95,11 @@ final class FileSetVersionSwitcher {
     long base = tree.resumeInterruptedInstall();
     FileSetVersionHistory versions = context.table().historyOf(name);
     FileSetVersion own = ownVersions.findVersionPublishedOnTopOf(versions, base);
-    // Local edits are found by comparing the directory with the version that this member last
-    // published. That comparison is unreliable in two cases: the cluster has pruned that version
-    // from its history, or the directory has no installed version and so may be on another disk.
-    // The existing files must then be backed up as conflict copies.
+    // Decide whether all existing files must be backed up as conflict copies, because local edits
+    // cannot be identified. Edits are normally found by comparing the directory with the version
+    // that this member last published. That is unreliable if the cluster has pruned that version
+    // from its history. It is also unreliable if the directory has no installed version, because
+    // the directory may then be on a different disk than before.
     boolean inDoubt =
         base == 0
             ? own != null
@@ -126,9 +127,9 @@ final class FileSetVersionSwitcher {
             && !madeFromLiveDirectory
             && hasDuplicateEdit(base, manifest, DuplicateEdits::isIncomingChangeAlreadyMadeLocally);
     if (duplicate && !preserveBase) {
-      // A user has made the same change locally that the new version contains. A rollback of that
-      // version must back up the user's edit. Record this on disk before changing any file, so that
-      // it is still known after a crash during the installation.
+      // The new version contains a change that a user has also made locally. If the version is
+      // rolled back, the user's edit must be backed up. Save the version's number before changing
+      // any file, so that a crash during the installation cannot lose this information.
       stateFile.saveUnfinishedRolloutVersionWithLocalEdits(next.number());
     }
     stateFile.saveManifestHashBeforeInstall(base, next.number(), next.manifest());

@@ -33,8 +33,8 @@ final class FileSetWorker implements AutoCloseable {
   private static final long SHUTDOWN_TIMEOUT_MS = 10_000;
 
   /**
-   * Limits the time spent on recording intermediate states of edited files. With the value 5, the
-   * recording takes at most about one fifth of the worker thread's time.
+   * Limits the time spent on recording the {@link io.ssyncd.files.EditHistory}. The interval
+   * between two recordings is at least this factor times the duration of the previous recording.
    */
   private static final int OBSERVE_INTERVAL_FACTOR = 5;
 
@@ -231,8 +231,8 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /**
-   * Restores state at startup. Protects the installed version's contents from garbage collection,
-   * because the cluster may no longer retain that version, and loads the existing conflict copies.
+   * Loads the existing conflict copies at startup. Also protects the installed version's contents
+   * from garbage collection, because the cluster may have pruned that version from its history.
    */
   private void restoreStateAtStartup() {
     Hash installedManifestHash = stateFile.manifestHashOf(tree.liveVersion());
@@ -311,8 +311,9 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /**
-   * Records the current contents of files that are being edited. If another member later publishes
-   * one of these intermediate states, the merge recognises it and keeps the newer local edit.
+   * Records the current contents of files that a user is editing. An incoming version may later
+   * contain one of these recorded contents. The merge then knows that the local file is newer, and
+   * keeps it instead of reporting a conflict.
    */
   private void recordEditHistory() {
     long began = System.nanoTime();
@@ -339,8 +340,8 @@ final class FileSetWorker implements AutoCloseable {
   void scan(ScanDepth depth) {
     long now = System.currentTimeMillis();
     long began = System.nanoTime();
-    // Remember the installed version as already scanned, even though the scan has not run yet. If
-    // the scan fails, it is then retried on the regular schedule rather than immediately.
+    // Set scannedVersion before scanning, so that a failed scan is retried on the regular schedule
+    // rather than immediately.
     scannedVersion = tree.liveVersion();
     digest = null;
     matchesLiveVersion = false;
@@ -369,8 +370,8 @@ final class FileSetWorker implements AutoCloseable {
               + FileSetContext.errorMessage(e);
       if (depth
           == ScanDepth
-              // Record the time of this full scan even though it failed. A caller waits for that
-              // time to advance, and can then read the error.
+              // Update the time of the last full scan even though this scan failed. The member that
+              // requested the scan waits for that time to advance before it reads the result.
               .ALL_FILES) {
         lastFullScanManifest = null;
         readMs = now;

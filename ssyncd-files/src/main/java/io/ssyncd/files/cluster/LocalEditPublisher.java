@@ -70,9 +70,9 @@ final class LocalEditPublisher {
         && !digest.equals(refusedDigest)
         && System.nanoTime() - retryAtNanos >= 0) {
       publishInProgress = true;
-      // refusedDigest identifies directory contents that failed to publish and are not retried.
-      // Clear it, because this new attempt replaces the warning about that failure. Otherwise, if a
-      // user reverted to those contents, they would stay unpublished without any warning.
+      // Forget which directory contents were last refused, because this attempt replaces the
+      // warning about that refusal. Otherwise, if a user restored the refused contents, they would
+      // be neither published nor reported in a warning.
       refusedDigest = null;
       CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
       var unused = done.whenComplete((version, error) -> onPublishFinished(digest, version, error));

@@ -73,7 +73,8 @@ final class RecentVersionProposals {
   }
 
   /**
-   * Returns whether this member proposed the version from another directory, or by restoring an
+   * Returns whether this member proposed the version with files that did not come from its live
+   * directory. Such files come from {@code ssyncdctl files write --from}, or from restoring an
    * older version.
    */
   boolean isProposedFromOtherDirectoryOrOldVersion(

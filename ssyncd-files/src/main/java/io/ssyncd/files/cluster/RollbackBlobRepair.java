@@ -48,11 +48,11 @@ final class RollbackBlobRepair {
   }
 
   /**
-   * Checks that the manifest and all file contents of the installed version are stored, and
+   * Checks that the blob store has the manifest and all file contents of the installed version, and
    * rebuilds missing ones.
    *
-   * @param needsVerification selects the contents whose hashes are also verified, such as those
-   *     about to leave the live directory
+   * @param needsVerification selects the stored contents that are also checked for corruption, such
+   *     as those of files that the next version will replace
    */
   void verifyAndRepair(@Nullable Hash installedManifestHash, Predicate<Hash> needsVerification) {
     if (installedManifestHash == null) {

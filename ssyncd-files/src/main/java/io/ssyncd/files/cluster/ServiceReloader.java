@@ -14,8 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes the service load the live version of a file set, and moves local edits to conflict copies
- * if they prevent that. Runs on the file set's thread.
+ * Runs the reload command, so that the service loads the installed version of a file set. If local
+ * edits make the reload fail, they may be moved to backup files (conflict copies). Runs on the file
+ * set's thread.
  */
 final class ServiceReloader {
   private static final Logger log = LoggerFactory.getLogger(ServiceReloader.class);
@@ -64,8 +65,8 @@ final class ServiceReloader {
         reloadState.progress().hasVersionAndState(number, FileSetStepProgress.State.REFUSED);
     reloadState.setProgress(FileSetStepProgress.ofWorkInProgress(number, 0, ""));
     publishState.run();
-    // Record the loaded version as unknown (0) before reloading, so that the record stays correct
-    // if the reload fails or is interrupted.
+    // Save 0 (unknown) as the service's loaded version before reloading. If the reload fails or is
+    // interrupted, the state file then does not name a version that the service may no longer have.
     stateFile.saveReloadedVersion(0);
     try {
       reloadKeepingLocalEditsIfPossible(current, retry);

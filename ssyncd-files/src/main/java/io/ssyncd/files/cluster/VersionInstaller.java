@@ -103,7 +103,12 @@ final class VersionInstaller {
     }
   }
 
-  /** Switches to a prepared version. The cause is recorded with any conflict copies. */
+  /**
+   * Installs a version that is already staged and checked.
+   *
+   * @param cause the reason for the installation; it is recorded with each backup of an overwritten
+   *     local edit
+   */
   void switchTo(FileSetVersion next, Cause cause) throws IOException {
     versionSwitch.switchTo(next, cause);
     preparation.forgetStagedVersion();
@@ -127,8 +132,8 @@ final class VersionInstaller {
   }
 
   /**
-   * Interrupts the given thread as soon as no version switch is in progress. Any thread may call
-   * this method.
+   * Waits until no version is being installed, and then interrupts the given thread. Any thread may
+   * call this method.
    */
   void interrupt(Thread thread) {
     versionSwitch.interrupt(thread);

@@ -21,9 +21,9 @@ final class AtomicFileExchange {
   private static final int RENAME_EXCHANGE = 2;
 
   /**
-   * Each attempt tries two renames: one that needs an existing target, and one that needs a missing
-   * target. Both fail if another program creates or deletes the target in between. This constant
-   * limits the retries.
+   * The maximum number of attempts to put a file in place. Each attempt tries two renames:
+   * RENAME_EXCHANGE, which needs an existing target, and RENAME_NOREPLACE, which needs a missing
+   * target. Both can fail if another program creates or deletes the target between the two calls.
    */
   private static final int MAX_ATTEMPTS = 10;
 

@@ -72,8 +72,9 @@ final class BackgroundThrottle {
   }
 
   /**
-   * Accounts for a write below {@code directory} and yields the CPU. While sessions are being
-   * replicated, also flushes the data to disk in small portions.
+   * Throttles the calling thread after it has written {@code bytes} bytes to a file below {@code
+   * directory}. While sessions are being replicated, yields the CPU, and flushes the file system
+   * whenever the unflushed data exceeds {@link #MAX_UNSYNCED_BYTES}.
    */
   void throttleAfterWrite(Path directory, int bytes) throws IOException {
     if (unsyncedBytes.addAndGet(bytes + PAGE_BYTES) > MAX_UNSYNCED_BYTES) {

@@ -189,9 +189,8 @@ final class BlobFileIndex {
    * Removes all unreferenced blobs from the index, and returns the blob files to pass to {@link
    * #compact}.
    *
-   * <p>A file that this call discovers on disk for the first time is indexed, but only returned by
-   * the next call. Its blobs may be in use although they are too new to appear in {@code
-   * referenced}.
+   * <p>Blob files that were not indexed yet are added to the index, but are not returned until the
+   * next call. Their blobs may be in use, but too new to appear in {@code referenced}.
    */
   synchronized List<Path> dropUnreferencedBlobsAndListFilesToCompact(Collection<Hash> referenced)
       throws IOException {

@@ -215,9 +215,10 @@ final class ConflictCopies {
       if (!each.hasCopy()
           && version >= each.base()
           && each.undoneOwnerAndMode().equals(UndoneChanges.describeOwnerAndMode(entry))) {
-        // This entry reports a local deletion, owner change or mode change that was overwritten.
-        // The given version now contains that same change. Remove the entry only if the file on
-        // disk shows the change too, because otherwise an unpublished edit could revert it again.
+        // This index entry reports a local deletion, owner change or mode change that an
+        // installation reverted. The rolled-out version now contains that change. Remove the index
+        // entry only if the live file shows the change too, because otherwise publishing the live
+        // file could revert the change again.
         if (each.undoneOwnerAndMode().equals(describeOwnerAndMode(root.resolve(each.path())))) {
           redone.add(each);
         } else {

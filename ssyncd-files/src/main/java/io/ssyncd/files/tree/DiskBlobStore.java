@@ -197,8 +197,8 @@ public final class DiskBlobStore implements BlobStore {
   }
 
   /**
-   * Throws if the directory {@code tree} is on the blob store's disk, and staging {@code next}
-   * would leave too little free space.
+   * Throws if staging the version {@code next} in the directory {@code tree} would leave too little
+   * free space on the blob store's disk. Does nothing if {@code tree} is on another disk.
    */
   void checkSpaceForStaging(Path tree, Manifest next) throws IOException, RefusedException {
     long bytes = next.entries().stream().mapToLong(TreeEntry::size).sum();

@@ -39,8 +39,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class DiskFileSetTree implements LocalTree {
   /**
-   * The placeholder version number under which files are staged for the check command before they
-   * are published.
+   * The version number used to stage files for the check command before they are published. Such
+   * files have no real version number yet.
    */
   private static final long CANDIDATE_VERSION = 0;
 

@@ -148,9 +148,10 @@ final class EditDebouncer {
 
   /**
    * Returns whether a service reload or a manual publish ({@code ssyncdctl files write}) may stop
-   * waiting for a path that keeps changing. These operations wait for a fixed maximum time,
-   * regardless of the {@code settle} setting. A longer wait could make the leader time out the
-   * reload and roll the version back.
+   * waiting for a path that keeps changing.
+   *
+   * <p>The wait has a fixed limit that does not depend on the {@code settle} setting. Otherwise a
+   * reload could exceed the leader's timeout, and the leader would roll the version back.
    */
   boolean hasReloadOrManualPublishWaitedEnoughFor(String path) {
     return canPublishWithoutWaitingFor(path)

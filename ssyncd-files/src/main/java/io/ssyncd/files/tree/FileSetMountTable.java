@@ -38,7 +38,9 @@ final class FileSetMountTable {
   }
 
   /**
-   * Returns the source directory (the mountinfo root field) of each mount at or above a directory.
+   * Returns, for each mount at or above a directory, which directory of the source file system is
+   * mounted there. This is the "root" field of mountinfo, which is {@code /} if the entire file
+   * system is mounted.
    *
    * @param directory a path without symbolic links
    */

@@ -94,9 +94,9 @@ final class FileSetScanResult {
   }
 
   /**
-   * Returns whether the path changed during this scan, or at most the duration {@code
-   * marginBeforeScan} earlier than the scan's start. A change time in the future is ignored,
-   * because it means that the clock was set back.
+   * Returns whether the path changed during this scan, or within {@code marginBeforeScan} before
+   * the scan started. A change time in the future is ignored, because it means that the clock was
+   * set back.
    */
   boolean hasChangedDuringOrShortlyBeforeScan(String path, Duration marginBeforeScan) {
     FileStat stat = stats.get(path);
@@ -123,10 +123,11 @@ final class FileSetScanResult {
   }
 
   /**
-   * Clears the error that a scan records for a directory with the sticky bit, which blocks
-   * publishing. Call this when the scanned files are only validated by the check command. The
-   * sticky bit is irrelevant to that command, and failing the check would discard the local edits
-   * without removing the bit.
+   * Clears the error that blocks publishing because a directory has the sticky bit.
+   *
+   * <p>Call this if the scanned files are only passed to the check command, and not published. The
+   * sticky bit does not matter to that command. Failing the check because of the bit would discard
+   * the local edits, and the bit would still be set afterwards.
    */
   void clearStickyBitError() {
     stickyBitError = null;

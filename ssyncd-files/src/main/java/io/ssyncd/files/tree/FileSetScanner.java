@@ -129,9 +129,9 @@ final class FileSetScanner {
       if (excludes.isExcluded(path)) {
         boolean unused = named && scanResult.ignored.add(path);
         if (excludes.isExcludedSolelyForVimTempFileName(path) && existsAndIsNotEmptyFile(file)) {
-          // The file is named 4913, like vim's temporary test file, but it has content and so
-          // belongs to a user. It cannot be published, because members that run ssyncd 1.0.0 ignore
-          // that name.
+          // The file is named 4913, like the empty file that vim creates to test write access. This
+          // file has content, so a user created it. Report that it cannot be published, because
+          // members that run ssyncd 1.0.0 ignore that name.
           scanResult.addPathWithUnsupportedName(path, Cause.RESERVED);
         }
       } else if (!named) {
@@ -282,8 +282,8 @@ final class FileSetScanner {
       FileSetScanResult found)
       throws IOException, RefusedException {
     if (stat.size() > TreeRules.MAX_FILE_BYTES && NativeFiles.isBeingWritten(file)) {
-      // An open file that outgrows the size limit, such as a log, must not block the rest of the
-      // file set.
+      // The file exceeds the size limit but is still being written, for example a log file. Leave
+      // it out, so that the other files can still be published.
       found.unsupported.add(path);
       found.withheld.put(path, Cause.OPEN);
       return;

@@ -28,8 +28,8 @@ final class FileSetVersionMarkers {
   private @Nullable Object lastMountId;
 
   /**
-   * The device and inode of the directory at the last check. The mount table is read again only
-   * when they change.
+   * The device and inode of the file set's directory when its mount was last identified. The mount
+   * table is read again only if these values change.
    */
   private Map<String, Object> lastDirectoryId = Map.of();
 
@@ -61,8 +61,9 @@ final class FileSetVersionMarkers {
   }
 
   /**
-   * Identifies the mount that contains the directory, or returns null if the directory is missing.
-   * The device number alone would not reveal a bind mount from the same device.
+   * Returns a value that identifies the mount containing the file set's directory, or null if the
+   * directory is missing. The value includes the mounted source directories, because a bind mount
+   * can change while the device number stays the same.
    */
   private @Nullable Object currentMountId() throws IOException {
     try {

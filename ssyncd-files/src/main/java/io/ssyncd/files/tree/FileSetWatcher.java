@@ -62,14 +62,14 @@ final class FileSetWatcher implements Closeable {
   private final EditDebouncer debouncer;
 
   /**
-   * Whether a continuously changing path has changed since the last scan. Such a change does not
-   * trigger a scan.
+   * Whether a file that is known to change continuously has changed again since the last scan. Such
+   * a change does not trigger a scan.
    */
   private boolean unstablePathChanged;
 
   /**
-   * Whether publishing is waiting for a file to be closed that the last scan found open for
-   * writing.
+   * Whether the last scan found a file open for writing, and publishing is waiting for that file to
+   * be closed.
    */
   private boolean awaitsOpenFile;
 
@@ -243,8 +243,8 @@ final class FileSetWatcher implements Closeable {
           any |= recordChange(((Path) key.watchable()).resolve((Path) event.context()));
         }
       }
-      // The watch key is no longer valid, because its directory was deleted. That counts as a
-      // change if the directory was still being watched.
+      // reset() returns false if the watched directory was deleted. The deletion counts as a
+      // change, unless this watcher had already stopped watching that directory.
       if (!key.reset()) {
         any |= keys.remove(key);
       }
@@ -284,8 +284,9 @@ final class FileSetWatcher implements Closeable {
   }
 
   /**
-   * Watches exactly the given directories. Adding a watch schedules another scan, because earlier
-   * changes in that directory produced no events.
+   * Watches the given directories with inotify, and stops watching all others. Adding a directory
+   * schedules another scan, because inotify has missed any changes made in it before the watch
+   * began.
    */
   void watchDirectories(Collection<String> directories) {
     if (service == null) {
@@ -323,8 +324,8 @@ final class FileSetWatcher implements Closeable {
       registeredKeys.add(
           directory.register(watchService, ENTRY_CREATE, ENTRY_DELETE, ENTRY_MODIFY));
     } catch (NoSuchFileException | NotDirectoryException e) {
-      recordChangeAndRestartQuietPeriod(); // The directory to watch was deleted after the scan, so
-      // schedule another scan.
+      // The directory to watch was deleted after the scan, so schedule another scan.
+      recordChangeAndRestartQuietPeriod();
     }
   }
 

@@ -67,8 +67,9 @@ record FileStat(
   }
 
   /**
-   * Returns whether any later edit is certain to change the ctime. Two edits within one kernel
-   * clock tick may get the same timestamp.
+   * Returns whether this file's ctime is more than one kernel clock tick old. Only then is a
+   * further edit certain to change the ctime, because two edits within one tick may get the same
+   * timestamp.
    */
   boolean isCtimeOlderThanTimestampGranularity(long nowMs) {
     return TimeUnit.NANOSECONDS.toMillis(changedNanos) + TICK_MS < nowMs;

@@ -25,8 +25,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Switches the live directory to a version under the protection of a journal, so that an
- * interrupted switch is completed after a crash.
+ * Installs a file set version in the live directory. A journal file records the installation before
+ * it starts, so that it can be completed after a crash.
  */
 final class JournaledTreeSwitcher {
   private static final Logger log = LoggerFactory.getLogger(JournaledTreeSwitcher.class);
@@ -71,8 +71,8 @@ final class JournaledTreeSwitcher {
       Path unused = Files.createDirectory(metadataDirectory, OWNER_ONLY_PERMISSIONS);
     }
     PosixAcls.makePrivate(set.path(), TreeRules.METADATA_DIRECTORY);
-    // If the file set is a git checkout, "git add" and "git clean" must not touch the conflict
-    // copies.
+    // Make git ignore this directory. If the file set is a git checkout, "git add" and "git clean"
+    // would otherwise commit or delete the conflict copies.
     Path ignore = metadataDirectory.resolve(".gitignore");
     if (!Files.exists(ignore, LinkOption.NOFOLLOW_LINKS)) {
       OwnFiles.write(ignore, "*\n");
@@ -91,10 +91,11 @@ final class JournaledTreeSwitcher {
   }
 
   /**
-   * Switches the live directory from any state to a version.
+   * Installs a version in the live directory, whatever that directory currently contains.
    *
-   * @param found a recent scan, or null to scan now. The switch checks each file again before
-   *     replacing or deleting it; newer edits of other files are kept
+   * @param found a recent scan of the directory, or null to scan now. The scan may be slightly
+   *     outdated: each file is checked again before it is replaced or deleted, and other files keep
+   *     the edits made since the scan
    * @return whether any local edit was saved as a conflict copy
    */
   boolean installVersion(SwitchPlan requested, Manifest next, @Nullable FileSetScanResult found)
@@ -221,9 +222,9 @@ final class JournaledTreeSwitcher {
       SwitchPlan plan, LiveDirectoryUpdate.ComparedManifests trees, FileSetScanResult live)
       throws IOException {
     long installedVersion = trees.base().version();
-    // Local edits are normally found by comparing the directory with the installed version. The
-    // member that published the very first version has no version installed yet. It compares with
-    // the incoming version instead, which was made from its own directory.
+    // Local edits are normally found by comparing the directory with the installed version. If this
+    // member published the file set's first version, no version is installed yet. In that case
+    // compare with the incoming version, which was made from this directory.
     boolean authored = installedVersion == 0 && plan.treatInstalledFilesAsLocalEdits();
     Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
     Map<String, TreeEntry> merged = trees.merged().byPath();
@@ -248,9 +249,9 @@ final class JournaledTreeSwitcher {
     if (plan.version() > installedVersion) {
       Map<String, String> remote =
           UndoneChanges.findRevertedChanges(base, trees.incoming().byPath(), merged);
-      // The incoming version deletes these paths, but this member keeps its own files. Do not
-      // report a conflict for a path that this member also deleted and then created again, because
-      // the new file is newer than the deletion.
+      // These are the incoming version's deletions, owner changes and mode changes that lost to
+      // local edits in the merge. Do not report a path that this member also deleted and then
+      // created again, because the new file is newer than the deletion.
       remote.keySet().removeIf(history::wasDeleted);
       conflictCopies.recordUndoneChanges(
           remote, Cause.EDITED_HERE, installedVersion, plan.version());

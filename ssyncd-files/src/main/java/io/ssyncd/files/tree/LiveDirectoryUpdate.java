@@ -179,9 +179,9 @@ final class LiveDirectoryUpdate {
   }
 
   /**
-   * Returns whether the disk has a directory where the target version has a file, or the reverse.
-   * If the target version lacks the path, the nearest parent path that the version contains is
-   * checked instead.
+   * Returns whether the disk has a directory at a path where the target version has a file, or the
+   * reverse. If the target version does not contain {@code path}, its nearest ancestor in that
+   * version is checked instead.
    */
   private boolean hasFileVersusDirectoryConflict(String path) throws IOException {
     for (String at = path; !at.isEmpty(); at = TreeRules.parentPath(at)) {
@@ -239,9 +239,8 @@ final class LiveDirectoryUpdate {
   private void installDirectory(TreeEntry entry) throws IOException {
     if (statOrNull(entry.path()) == null) {
       if (!wasSubtreeUpToDateWhenScanned(
-          // The directory is missing. If the last scan still saw it with the wanted contents, a
-          // user has just deleted it, and that deletion is kept as a local edit. Otherwise create
-          // it.
+          // Create the missing directory, unless the last scan found it complete and up to date. In
+          // that case a user has just deleted it, and the deletion is kept as a local edit.
           entry)) {
         installNewDirectory(entry);
       }
@@ -306,9 +305,9 @@ final class LiveDirectoryUpdate {
     }
     FileStat current = statOrNull(path);
     String source = version + "/" + path;
-    // Create the replacement file now if the staging directory has no usable one. That happens in
-    // two cases. Either staging skipped the file because the live file was up to date at that time,
-    // or the staged file has the wrong owner or mode because a local change to them is kept.
+    // Create the replacement file now if the staged file is missing or unusable. It is missing if
+    // the live file was up to date during staging. It is unusable if the merge kept a local change
+    // of owner or mode, which the staged file lacks.
     if (!staged.isStaged(path) || !entry.equalsIgnoringTime(sent)) {
       staged.createEntryAtTemporaryPath(entry);
       source = StagedTree.SINGLE_ENTRY_NAME;
@@ -321,8 +320,8 @@ final class LiveDirectoryUpdate {
     } else if (found != null
         && found.type()
             == entry
-                // A user deleted the file after the scan. Installing the version brings it back, so
-                // report the deletion as overwritten.
+                // A user deleted the file after the scan. Installing the version restores the file,
+                // so report that the user's deletion was undone.
                 .type()) {
       conflictCopies.recordUndoneChanges(
           Map.of(path, UndoneChanges.DELETED), chooseConflictCopyCause(null), baseVersion, version);

@@ -88,8 +88,9 @@ final class NativeFiles {
       return warnOnceThatWriterDetectionFailed(file);
     }
     try {
-      // If a process opens the file for writing during the lease, the kernel signals this process.
-      // The default SIGIO would kill the daemon, whereas SIGURG is ignored.
+      // Change the signal that the kernel sends if another process opens the file for writing while
+      // this process holds the read lease. The default signal, SIGIO, would kill the daemon,
+      // whereas SIGURG is ignored.
       if (LIBC.fcntl(fd, F_SETSIG, SIGURG) < 0) {
         return warnOnceThatWriterDetectionFailed(file);
       }

@@ -7,17 +7,20 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Prevents POSIX ACLs from widening permissions. The group bits of a file with an ACL are the ACL's
- * mask (see acl(5)), so the same mode without the ACL would grant the group more access. Versions
- * contain no ACLs. A file with an ACL is therefore not published, and keeps its ACL when a version
- * replaces it.
+ * Handles POSIX ACLs so that replication never widens a file's permissions.
+ *
+ * <p>File set versions contain modes but no ACLs. If a file has an ACL, the group bits of its mode
+ * are the ACL's mask (see acl(5)). On another member, the same mode without the ACL could grant the
+ * group more access. A file with an ACL is therefore not published, and keeps its ACL when a
+ * version replaces it.
  */
 final class PosixAcls {
   static final String ACCESS = "system.posix_acl_access";
   static final String DEFAULT = "system.posix_acl_default";
 
-  // The attribute is little-endian: version u32, then tag u16 | permissions u16 | id u32 for each
-  // entry. See linux/posix_acl_xattr.h and linux/posix_acl.h.
+  // The header size of the extended attribute that stores an ACL. The format is little-endian: the
+  // header is version u32, and each entry is tag u16 | permissions u16 | id u32. See
+  // linux/posix_acl_xattr.h and linux/posix_acl.h.
   private static final int HEADER_BYTES = 4;
   private static final int ENTRY_BYTES = 8;
   private static final short OWNER = 0x01;
@@ -29,8 +32,8 @@ final class PosixAcls {
   private PosixAcls() {}
 
   /**
-   * Returns whether a file has an access ACL. The kernel does not store an ACL that is equivalent
-   * to the file mode.
+   * Returns whether a file has an access ACL that the file mode cannot express. The kernel does not
+   * store an ACL that is equivalent to the mode.
    */
   static boolean hasAccessAcl(Path file) throws IOException {
     return NativeFiles.getExtendedAttribute(file, ACCESS).length > 0;

@@ -16,9 +16,10 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * The live directory as this member would publish it. A withheld (unpublishable) path, with
- * everything below it, keeps its state from the installed version, so that it counts neither as an
- * edit nor as a deletion.
+ * The file list that this member would publish from its live directory. Some paths cannot be
+ * published at present, such as files that are still being written. Each such path, and everything
+ * below it, is listed as it is in the installed version, so that it counts neither as an edit nor
+ * as a deletion.
  */
 final class PublishableTree {
   private final FileSetScanResult scan;
@@ -60,8 +61,8 @@ final class PublishableTree {
       throws RefusedException {
     Map<String, TreeEntry> all = new HashMap<>(scan.entries);
     all.keySet().removeIf(this::isWithheldFromPublishing);
-    // The scan skips file names that the JVM's locale cannot decode. Published files with such
-    // names must then keep their published state, instead of counting as deleted.
+    // The scan skips file names that the JVM's locale cannot decode. If the installed version has
+    // such files, copy their entries from that version, so that they are not published as deleted.
     boolean hasUndecodableNames = scan.misnamed.containsValue(Cause.LOCALE);
     for (TreeEntry entry : installedEntries.values()) {
       if (isWithheldFromPublishing(entry.path())
@@ -131,9 +132,8 @@ final class PublishableTree {
   }
 
   /**
-   * Returns the paths that are left out of publishing, for display to operators. A file that is
-   * left out because it keeps changing is omitted from this list while it equals its published
-   * state.
+   * Returns the paths that are left out of publishing, for display to operators. A continuously
+   * changing file is listed only while it differs from the installed version.
    */
   List<WithheldPath> pathsLeftUnpublished() {
     return List.copyOf(withheld);

@@ -97,7 +97,11 @@ final class PublishableTreeBuilder {
     return all;
   }
 
-  /** Returns the files that are open for writing and still delay the publication of other edits. */
+  /**
+   * Returns the files that are open for writing and that publishing must still wait for.
+   *
+   * @param overdue tests whether publishing has already waited long enough for a path
+   */
   private static List<WithheldPath> findOpenFilesThatDelayPublishing(
       FileSetScanResult found, Predicate<String> overdue) {
     return found.withheld.entrySet().stream()
@@ -118,10 +122,11 @@ final class PublishableTreeBuilder {
   }
 
   /**
-   * Builds the tree to publish from a scan at once, without waiting for file changes to stop.
+   * Builds the file list to publish from a directory scan, without waiting for files to stop
+   * changing.
    *
-   * @throws RefusedException if a file is open for writing and the maximum wait for it has not
-   *     expired
+   * @throws RefusedException if a file is open for writing, unless publishing has already waited
+   *     the maximum time for that file
    */
   PublishableTree buildWithoutWaitingForEditsToStop(
       FileSetScanResult found, FileSetVersionMarker base) throws RefusedException {
@@ -179,8 +184,8 @@ final class PublishableTreeBuilder {
   }
 
   /**
-   * Returns whether any file changed between two scans. Files that have been changing for so long
-   * that a service reload no longer waits for them are ignored.
+   * Returns whether any file changed between two scans. Ignores files that keep changing, once a
+   * service reload has waited the maximum time for them.
    */
   boolean hasEditsBetween(FileSetScanResult earlier, FileSetScanResult later) {
     Set<String> edited = new HashSet<>(earlier.entries.keySet());

@@ -91,9 +91,9 @@ final class ReplacedFileGuard {
   }
 
   /**
-   * Deletes the old file that a crash during the installation of a version left at its temporary
-   * name. Saves the file as a conflict copy first, unless one of {@code versions} has the same
-   * content.
+   * Cleans up after a crash during an installation, which can leave a replaced file under its
+   * temporary name. Deletes that file, but first saves it as a conflict copy unless one of {@code
+   * versions} has the same content.
    */
   void cleanUpAfterCrash(List<Map<String, TreeEntry>> versions) throws IOException {
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {

@@ -110,9 +110,9 @@ final class SecureDirectoryTree implements Closeable {
   void replace(SecureDirectoryTree metadataTree, String source, String path) throws IOException {
     writeObserver.beforeWrite("rename " + path);
     copyAclToStagedReplacement(root.resolve(path), metadataTree.root.resolve(source));
-    // An atomic exchange leaves the old live file at the new file's former path. Therefore first
-    // move the new file from the staging directory to a temporary name. Otherwise the old file
-    // would end up in the staging directory, where crash recovery would mistake it for the new one.
+    // First move the new file from the staging directory to the temporary name OUTGOING. The atomic
+    // exchange below puts the old file where the new file was. In the staging directory, crash
+    // recovery would mistake the old file for the new one.
     SecureDirectoryStream<Path> metadataStream = metadataTree.levels.getLast().stream();
     metadataTree.openParent(source).move(fileName(source), metadataStream, fileName(OUTGOING));
     String parent = TreeRules.parentPath(path);
@@ -153,8 +153,9 @@ final class SecureDirectoryTree implements Closeable {
   }
 
   /**
-   * Sets a directory's owner, group and mode from a manifest entry. No intermediate state grants
-   * more access than both the old and the new state. An existing ACL is kept.
+   * Sets a directory's owner, group and mode from a manifest entry. Permissions that the entry does
+   * not grant are removed first, so that the directory is never temporarily open to more users. An
+   * existing ACL is kept.
    */
   void setOwnerAndMode(String path, TreeEntry directory) throws IOException {
     boolean hasAcl = removeExtraPermissionsAndCheckForAcl(path, directory);
@@ -166,7 +167,8 @@ final class SecureDirectoryTree implements Closeable {
   }
 
   /**
-   * Removes the group and other permissions of a directory that the manifest entry does not grant.
+   * Removes from a directory all group and other permissions that the manifest entry {@code
+   * directory} does not grant.
    *
    * @return whether the directory has an ACL
    */

@@ -108,8 +108,8 @@ final class StagedTree {
   }
 
   /**
-   * Returns whether the check command left a staged entry unchanged. A changed entry is created
-   * again during the switch.
+   * Returns whether a staged file or link is still as it was before the check command ran. If the
+   * command changed it, the installation writes it again.
    */
   private boolean isUnchangedByCheckCommand(TreeEntry entry) throws IOException {
     try {
@@ -270,9 +270,9 @@ final class StagedTree {
   }
 
   private static void delete(Path staged) throws IOException {
-    // During the check command, the live directory is bind-mounted on this subdirectory. Delete the
-    // subdirectory on its own first. If it is still mounted, this call fails, so the recursive
-    // deletion below never reaches live files.
+    // Delete the .ssyncd subdirectory first, and not recursively, because the live directory is
+    // bind-mounted on it while the check command runs. If the mount still exists, this call fails
+    // before the recursive deletion can reach live files.
     Files.deleteIfExists(staged.resolve(TreeRules.METADATA_DIRECTORY));
     deleteAll(staged);
   }

@@ -12,11 +12,11 @@ import java.nio.file.Path;
 
 /**
  * Specifies how local edits are treated while a file set version is installed. The plan is stored
- * on disk, so that crash recovery makes the same decisions. It is kept apart from the journal file,
- * whose format must stay compatible with ssyncd 1.0.0.
+ * on disk, so that crash recovery makes the same decisions. It has its own file, because the format
+ * of the installation's journal file must stay compatible with ssyncd 1.0.0.
  *
- * @param treatInstalledFilesAsLocalEdits whether files that equal the previously installed version
- *     must also be treated as local edits
+ * @param treatInstalledFilesAsLocalEdits whether even unedited files of the previously installed
+ *     version are backed up before they are replaced
  */
 record SwitchPlan(long version, Cause cause, boolean treatInstalledFilesAsLocalEdits) {
   /**

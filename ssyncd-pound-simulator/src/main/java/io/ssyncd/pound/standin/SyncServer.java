@@ -33,9 +33,9 @@ final class SyncServer implements Closeable {
   private static final int READ_BYTES = 1 << 20;
 
   /**
-   * The free space that the read buffer must have before each socket read. It is more than the
-   * socket can have queued, so a frame that the client sent in one write is always read in one
-   * piece.
+   * The free space that the read buffer must have before each socket read. This is more than the
+   * kernel can queue on the socket, so a frame that the client sent in one write is always read in
+   * one piece.
    */
   private static final int MIN_FREE_READ_BYTES = READ_BYTES / 2;
 

@@ -81,8 +81,9 @@ final class FirstPeerAutoJoin implements JoinService {
       Introduction joinRequest, InetAddress localAddress) {
     if (!ADDRESS.matcher(joinRequest.address().host()).matches()
         || isWildcardAddress(joinRequest.address())) {
-      // The joining host must give a concrete IP address. Every member would have to resolve a host
-      // name, and a member that connects to a wildcard address such as 0.0.0.0 would reach itself.
+      // The joining host must give a concrete IP address. A host name is rejected, because every
+      // member would have to be able to resolve it. A wildcard address such as 0.0.0.0 is rejected,
+      // because a member that connects to it would reach itself.
       throw new IllegalArgumentException("the join request does not contain a usable address");
     }
     SortedMap<String, MemberAddress> members = membership.memberList().members();

@@ -57,8 +57,8 @@ final class ForceNewCluster {
       }
       Serializer serializer = Serializer.using(RaftKryoRegistrations.STORAGE);
       Configuration raft = serializer.decode(storedConfiguration);
-      // The stored member list has a log index, and log replay ignores membership changes up to
-      // that index. Give the new single-member list the highest known index, so that no old
+      // When the log is replayed, membership changes up to the log index of the stored member list
+      // are ignored. Store the new single-member list with the highest known index, so that no old
       // membership change can overwrite it.
       long index = Math.max(lastLogIndex, Math.max(raft.index(), before.index()));
       TreeMap<String, LogConfig.MemberAddress> self = new TreeMap<>();

@@ -301,8 +301,8 @@ final class LocalRaftMember {
    * timeout. If this member is itself that leader, returns whether a quorum responded within that
    * time.
    *
-   * <p>Followers refuse to support an election while they have such recent contact. If the leader
-   * changes nevertheless, the cause was therefore not an election timeout.
+   * <p>The result helps to explain a leader change. Followers reject pre-votes while they have such
+   * recent contact, so an election timeout cannot have caused the change.
    */
   private boolean hasRecentLeaderContact(String leader) {
     Duration window =

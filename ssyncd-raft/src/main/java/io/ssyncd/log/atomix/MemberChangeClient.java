@@ -84,8 +84,8 @@ final class MemberChangeClient {
         && pending.change() instanceof MemberListChange.Remove remove
         && remove.name().equals(config.member())
         && member.describeWhyNotInCluster() != null) {
-      // The removal succeeded: the leader removed this member and disconnected before its response
-      // arrived.
+      // This member asked to be removed and got no response, but is no longer part of the cluster.
+      // Report success: the leader disconnected this member before the response arrived.
       pending.done().complete(null);
       return;
     }

@@ -44,8 +44,8 @@ import org.jspecify.annotations.Nullable;
 public final class ServerContext extends RaftContext {
   /**
    * A load monitor that always reports high load. This disables Atomix's automatic snapshots,
-   * because Atomix postpones them under high load. The monitor needs a thread only during
-   * construction, so that thread is closed immediately.
+   * because Atomix postpones them under high load. The thread that is passed to the monitor's
+   * constructor is not needed afterwards, and is closed immediately.
    */
   private final LoadMonitor highLoadMonitor;
 

@@ -13,7 +13,10 @@ public final class CredentialsException extends Exception {
     KEY,
     CA;
 
-    /** Returns the name of this file's setting under {@code cluster.tls}. */
+    /**
+     * Returns the name of the setting under {@code cluster.tls} that holds this file's path, such
+     * as {@code key}.
+     */
     public String word() {
       return name().toLowerCase(java.util.Locale.ROOT);
     }

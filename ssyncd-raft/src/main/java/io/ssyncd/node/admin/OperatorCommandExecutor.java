@@ -21,7 +21,8 @@ public final class OperatorCommandExecutor {
   static final int MAX_IN_FLIGHT = 256;
 
   /**
-   * The maximum number of farms and record kinds whose replication can be stopped at the same time.
+   * The maximum number of farms and record kinds that may be in the stopped state, in which an
+   * operator has turned off their replication.
    */
   static final int MAX_STOPPED = 4096;
 

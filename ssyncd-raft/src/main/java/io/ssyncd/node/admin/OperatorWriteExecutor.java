@@ -215,7 +215,10 @@ public final class OperatorWriteExecutor {
     return targets;
   }
 
-  /** Returns a record kind's sort position. Kinds that a promotion does not write come last. */
+  /**
+   * Returns the position of a record kind in {@code order}, the order in which a new leader
+   * restores records. Kinds that are not listed sort last.
+   */
   private static int positionInWriteSequence(List<Kind> order, Kind kind) {
     return order.contains(kind) ? order.indexOf(kind) : order.size() + kind.ordinal();
   }
@@ -233,7 +236,10 @@ public final class OperatorWriteExecutor {
     }
   }
 
-  /** Writes one sink, or inspects it in a dry run, and returns whether that completed. */
+  /**
+   * Writes the replicated records to one Pound proxy or group of kernel tables, and returns whether
+   * the write completed. A dry run only reports what would change.
+   */
   private boolean write(LocalFeed local, WriteOrder.Fence fence, WriteReportBuilder reportBuilder)
       throws InterruptedException {
     WriteOrder order = WriteOrder.ofRequest(table, reportBuilder.request(), fence);

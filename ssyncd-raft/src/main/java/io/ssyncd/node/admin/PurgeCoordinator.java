@@ -51,8 +51,9 @@ public final class PurgeCoordinator {
   private static final int PADDING_BYTES = 96 * 1024;
 
   /**
-   * A purge appends padding entries to force the Raft log to start a new segment file. This many
-   * extra entries are appended, because a segment can grow slightly beyond its configured size.
+   * The number of padding entries that a purge appends in addition to those that fill one log
+   * segment. The padding must force the Raft log to start a new segment, and a segment can grow
+   * slightly beyond its configured size.
    */
   private static final int EXTRA_PADDING_ENTRIES = 3;
 

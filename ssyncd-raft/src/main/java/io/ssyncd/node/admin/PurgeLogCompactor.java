@@ -27,8 +27,8 @@ public final class PurgeLogCompactor implements TableListener {
   }
 
   /**
-   * Returns the log index of the final entry of the most recent purge command whose records have
-   * been erased from this member's disk. Returns 0 if there is no such purge.
+   * Returns the log index at which the most recent completed purge ended, or 0 if there is none. A
+   * purge counts as completed once its records have been erased from this member's disk.
    */
   public long lastCompactedPurgeIndex() {
     return compactedIndex.get();

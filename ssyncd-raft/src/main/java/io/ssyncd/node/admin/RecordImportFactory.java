@@ -9,7 +9,10 @@ import io.ssyncd.node.leader.Promotion;
 import io.ssyncd.table.TableView;
 import java.util.concurrent.CompletableFuture;
 
-/** Starts record imports in this member's current leader term. Thread-safe. */
+/**
+ * Starts imports of external records, such as those of another cluster, while this member is the
+ * leader. Thread-safe.
+ */
 public final class RecordImportFactory {
   private final String member;
   private final NodeLoop loop;

@@ -116,8 +116,8 @@ final class WriteReportBuilder {
   }
 
   /**
-   * Records that a write was refused because this leader is ingesting sessions from the farm's
-   * Pound.
+   * Adds an error that says that the write was refused because this leader is currently replicating
+   * new sessions from the farm's Pound.
    */
   void addWriteRefusedDuringIngestError(Feed feed) {
     errors.add(
@@ -132,7 +132,8 @@ final class WriteReportBuilder {
   /**
    * Builds the report of a finished write.
    *
-   * @param anySinkWritten whether any sink was written, or inspected in a dry run
+   * @param anySinkWritten whether the write, or the dry run, completed for at least one proxy or
+   *     group of kernel tables
    */
   WriteReport buildFinalReport(boolean anySinkWritten) {
     if (table.epoch() != epoch) {

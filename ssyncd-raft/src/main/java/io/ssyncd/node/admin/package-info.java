@@ -2,20 +2,20 @@
  * Implements operator requests: writes, commands, clears, purges, snapshots and imports. Internal
  * API. Start with {@link OperatorCommandExecutor}.
  *
- * <p>A snapshot restore does not start or stop the replication of any farm. After the END entry,
- * the leader acts as if newly elected: it writes the restored state to Pound and the kernel before
- * it resumes replicating their changes. Members hold the old and the restored state in memory
- * during the restore, and applying END blocks other entries for about 1 s per two million records.
+ * <p>A snapshot restore takes effect when its last log entry is applied. The leader then acts as if
+ * newly elected: it writes the restored state to Pound and the kernel before it resumes replicating
+ * their changes. Applying that last entry blocks other entries for about 1 s per two million
+ * records. During the restore, members hold both the old and the restored state in memory, and
+ * {@code purge} is rejected. A restore does not start or stop the replication of any farm.
  *
  * <p>{@code ssyncdctl} reads and writes snapshot files with the operator's permissions and
  * transfers them over the control socket. The operator can force the restore of a file from another
- * cluster, but not of a file that is damaged or has a newer format. The {@code purge} command is
- * rejected during a restore.
+ * cluster, but not of a file that is damaged or has a newer format.
  *
- * <p>The cluster stores the time of each {@code clear} or {@code purge} command (the watermark), so
- * that local copies of deleted records are not replicated again. ssyncd stores a time rather than
- * hashes of the purged keys, because a purged IPv4 address could be recovered from its hash by
- * brute force.
+ * <p>The cluster stores the time of each {@code clear} or {@code purge} command. Local records that
+ * were last used before that time are not replicated, so deleted records do not come back. ssyncd
+ * stores a time rather than hashes of the purged keys, because a purged IPv4 address could be
+ * recovered from its hash by brute force.
  *
  * <ul>
  *   <li>The stored time applies to the whole farm, table or map. After you purge one client,

@@ -25,7 +25,8 @@ public final class TaskQueue {
   private volatile boolean closed;
 
   /**
-   * @param owner the name used in rejection messages
+   * @param owner the name of the component that uses this queue, for the error message of a
+   *     rejected task
    * @param name the thread name
    */
   public TaskQueue(String owner, String name) {

@@ -34,9 +34,11 @@ final class PeerClocks {
   }
 
   /**
-   * Updates cluster time from the members' latest clock offsets. Call several times a second.
+   * Updates the cluster time, which is the median of all members' clocks. Call several times a
+   * second.
    *
-   * @param members the members, sampled since the previous call
+   * @param members the members with their clock offsets; the list must have been obtained after the
+   *     previous call
    */
   void update(List<LogMember> members, String self) {
     OptionalLong own = clock.aheadOfSteadyMillis();

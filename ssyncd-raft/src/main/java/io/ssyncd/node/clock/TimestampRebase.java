@@ -14,9 +14,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Converts the timestamps of all kernel records to a new leader's clock and replicates them again
- * before ingest starts. All timestamps in the replicated state then come from one clock. Runs once
- * per term on the node thread, and only if the clocks differ.
+ * Converts the timestamps of all replicated kernel records to a new leader's clock, and commits the
+ * converted records to the Raft log. This happens before the leader replicates its own kernel
+ * changes, so that all timestamps come from one clock. Runs on the node thread once per term, and
+ * only if the new leader's clock differs from the previous leader's.
  */
 public final class TimestampRebase {
   private static final Logger log = LoggerFactory.getLogger(TimestampRebase.class);

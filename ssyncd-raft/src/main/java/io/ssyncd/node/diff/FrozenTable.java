@@ -15,7 +15,8 @@ final class FrozenTable {
   private @Nullable ScopeBuckets cachedBuckets;
 
   /**
-   * @param metadata a description of the replicated state other than records, such as the epoch
+   * @param metadata a text that describes the parts of the replicated state that are not records,
+   *     such as which farms are started
    */
   FrozenTable(TableCopy copy, String metadata) {
     this.copy = copy;

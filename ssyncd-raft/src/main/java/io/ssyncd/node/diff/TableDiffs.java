@@ -78,7 +78,10 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     raft.answer(this);
   }
 
-  /** Returns the listener that the caller must register before the first log entry is applied. */
+  /**
+   * Returns the listener that copies the replicated state when a comparison's log entry is applied.
+   * The caller must register it before any log entry is applied.
+   */
   public TableListener listener() {
     return tables;
   }

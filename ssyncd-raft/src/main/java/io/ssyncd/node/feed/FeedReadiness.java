@@ -10,8 +10,9 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Computes the failover readiness of one farm or record kind from the endpoint's own check, the
- * last write and the backlog. Runs on the node thread.
+ * Computes whether this host could take over one farm or record kind after a failover. The result
+ * combines three inputs: the endpoint's check of the local proxy or kernel, the outcome of the last
+ * write, and the number of unwritten records. Runs on the node thread.
  */
 public final class FeedReadiness {
 

@@ -30,7 +30,10 @@ import org.slf4j.LoggerFactory;
 public final class FeedWriter {
   private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
 
-  /** Why a sink is written. This determines how an unfinished write is reported. */
+  /**
+   * The reason for a write to Pound or the kernel. It determines how a failed or cancelled write is
+   * reported.
+   */
   public enum WriteTrigger {
     /** A new leader's write, which is retried until it succeeds or the term ends. */
     PROMOTION,
@@ -46,7 +49,7 @@ public final class FeedWriter {
     OPERATOR
   }
 
-  /** A short operation on the process or the kernel tables behind a sink. It may block. */
+  /** A short operation on the local proxy or kernel tables. It may block. */
   @FunctionalInterface
   public interface EndpointOperation<T> {
     T apply(Endpoint endpoint) throws IOException, InterruptedException;

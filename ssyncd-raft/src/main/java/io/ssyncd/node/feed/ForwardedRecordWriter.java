@@ -53,8 +53,9 @@ final class ForwardedRecordWriter {
   private boolean pollScheduled;
 
   /**
-   * @param table the replicated state with timestamps in this host's clock
-   * @param initialWriteDone whether the promotion's full write to the sink has finished
+   * @param table the replicated state, with timestamps converted to this host's clock
+   * @param initialWriteDone whether this member, as the new leader, has finished restoring all
+   *     replicated records to this proxy or these kernel tables
    */
   ForwardedRecordWriter(
       LocalFeed local,
@@ -92,7 +93,10 @@ final class ForwardedRecordWriter {
     return pending.size() >= FeedIntake.MAX_KEYS;
   }
 
-  /** Queues the records that belong in this sink, and starts a write if possible. */
+  /**
+   * Queues those of the given records that belong in this writer's proxy or kernel tables, and
+   * starts a write if possible.
+   */
   void queueForwardedRecords(List<SessionRecord> forwardedRecords) {
     for (SessionRecord record : forwardedRecords) {
       if (local.sink().writesRecordsOf(record.key().scope())) {
@@ -102,7 +106,11 @@ final class ForwardedRecordWriter {
     startWriteIfPending();
   }
 
-  /** Starts a write if records are pending and the sink is free. */
+  /**
+   * Starts a write of the queued records. Does nothing while another such write is running, or
+   * until this leader has restored all replicated records. If writes are throttled, tries again
+   * later.
+   */
   void startWriteIfPending() {
     if (busy || pending.isEmpty() || !initialWriteDone.getAsBoolean()) {
       return;
@@ -171,9 +179,12 @@ final class ForwardedRecordWriter {
   }
 
   /**
-   * Returns the replicated record for a queued key, even if the leader has since moved the record
-   * to another key, such as from a Pound service's position to its label. A move adds the new key
-   * before it deletes the old one, so one of the two lookups finds the record.
+   * Returns the replicated record for a queued key, or null if there is none.
+   *
+   * <p>The leader may meanwhile have converted the key to its other format, which identifies the
+   * Pound service by a stable ID instead of by its position in pound.cfg. Both formats are
+   * therefore looked up. A conversion adds the new key before it deletes the old one, so one of the
+   * two lookups finds the record.
    */
   private @Nullable SessionRecord currentRecord(SessionKey key, HostRecords keyAliasLookup) {
     SessionRecord record = table.get(key);

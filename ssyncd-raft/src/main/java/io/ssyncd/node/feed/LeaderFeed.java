@@ -58,7 +58,10 @@ public final class LeaderFeed {
   private boolean rebasingTimestamps;
   private @Nullable CancellableTask<?> write;
 
-  /** The progress of one farm or record kind from the initial write to ingest. */
+  /**
+   * A new leader's progress with one farm or record kind. The leader first restores the replicated
+   * records to Pound or the kernel, and then replicates local changes.
+   */
   enum PromotionPhase {
     /** The write waits for the record kinds that come earlier in the configured order. */
     WAITING,
@@ -66,7 +69,10 @@ public final class LeaderFeed {
     WRITING,
     /** The write failed and will be tried again. */
     RETRYING,
-    /** The replicated records have been written, but local changes are not being ingested. */
+    /**
+     * The replicated records have been written to Pound or the kernel, but the replication of local
+     * changes has not started or is paused.
+     */
     WRITTEN,
     /** Local changes are being read and committed to the Raft log. */
     INGESTING,
@@ -75,10 +81,11 @@ public final class LeaderFeed {
   }
 
   /**
-   * @param table the replicated state with unconverted timestamps
-   * @param rebase the timestamp conversion that all feeds of this term share
-   * @param onPhaseChange called on the node thread after a phase change that can advance the
-   *     promotion
+   * @param table the replicated state, with timestamps not converted to this host's clock
+   * @param rebase converts the timestamps of kernel records to this host's clock; shared by all
+   *     farms and record kinds in this term
+   * @param onPhaseChange called on the node thread after a phase change that may let the leader
+   *     move to its next state
    */
   public LeaderFeed(
       LocalFeed local,
@@ -148,17 +155,20 @@ public final class LeaderFeed {
             && System.nanoTime() - writeStartNanos > timeout.toNanos();
   }
 
-  /** Returns whether the replicated records were written to the sink in this term. */
+  /** Returns whether the replicated records were written to Pound or the kernel in this term. */
   boolean areRecordsRestored() {
     return phase == PromotionPhase.WRITTEN || phase == PromotionPhase.INGESTING;
   }
 
-  /** Marks the sink as written. Used for record kinds that {@code promotion.write} excludes. */
+  /**
+   * Treats the records as restored without writing them. Used for record kinds that the setting
+   * {@code promotion.write} does not list.
+   */
   void skipRestoringRecords() {
     phase = PromotionPhase.WRITTEN;
   }
 
-  /** Starts writing the replicated records to the sink. */
+  /** Starts writing the replicated records to Pound or the kernel. */
   void startRestoringRecords() {
     if (phase == PromotionPhase.WAITING) {
       writeStartNanos = System.nanoTime();
@@ -214,7 +224,10 @@ public final class LeaderFeed {
     }
   }
 
-  /** Starts ingesting local changes if the sink has been written and ingest is not running yet. */
+  /**
+   * Starts replicating local changes, unless that is already running or the replicated records have
+   * not been written to Pound or the kernel yet.
+   */
   void startIngest() {
     if (phase != PromotionPhase.WRITTEN || rebasingTimestamps || !ensureTimestampsUseLocalClock()) {
       return;
@@ -227,8 +240,8 @@ public final class LeaderFeed {
   }
 
   /**
-   * Returns whether the replicated timestamps use this host's clock. If not, starts converting
-   * them.
+   * Returns true if the timestamps of the replicated records need no conversion to this host's
+   * clock. Otherwise starts the conversion and returns false.
    */
   private boolean ensureTimestampsUseLocalClock() {
     if (feed().kind().isProxy() || rebase.switchToLocalClockIfOffsetIsZero()) {

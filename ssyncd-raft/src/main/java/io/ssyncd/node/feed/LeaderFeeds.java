@@ -19,9 +19,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * Coordinates all farms and record kinds during one leader term. Sinks are written one record kind
- * at a time in the configured order, and in parallel within a kind. A slow sink delays later kinds
- * until the promotion deadline at most. Confined to the node thread.
+ * Coordinates the replication of all farms and record kinds during one leader term. Confined to the
+ * node thread.
+ *
+ * <p>The leader restores records to Pound and the kernel one record kind at a time, in the
+ * configured order. The writes of one kind run in parallel. A slow write delays later kinds by at
+ * most {@code promotion.deadline}.
  */
 public final class LeaderFeeds {
   private final List<Kind> order;
@@ -57,8 +60,8 @@ public final class LeaderFeeds {
   }
 
   /**
-   * Adds a farm or record kind whose replication has started. Ignores a feed whose endpoint failed
-   * to open.
+   * Adds a farm or record kind whose replication has started. Does nothing if its local endpoint
+   * could not be opened.
    */
   public void add(LocalFeed local) {
     if (local.isOpen()) {
@@ -102,7 +105,10 @@ public final class LeaderFeeds {
         .allMatch(feed -> feed.hasFirstWriteEndedOrTimedOut(kindTimeout));
   }
 
-  /** Returns whether every sink has been written in this term. */
+  /**
+   * Returns whether the replicated records have been written to every local proxy and kernel table
+   * in this term.
+   */
   public boolean areAllSinksWritten() {
     return feeds.values().stream().allMatch(LeaderFeed::areRecordsRestored);
   }

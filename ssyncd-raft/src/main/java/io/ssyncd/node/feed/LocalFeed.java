@@ -107,7 +107,10 @@ public final class LocalFeed {
     return health;
   }
 
-  /** Returns the readiness evaluator. Only the node thread may run evaluations. */
+  /**
+   * Returns the object that computes whether this host could take over this farm or record kind
+   * after a failover. Only the node thread may run that computation.
+   */
   public FeedReadiness readiness() {
     return readiness;
   }
@@ -154,7 +157,10 @@ public final class LocalFeed {
     }
   }
 
-  /** Returns the current warnings of this feed's source and sink. */
+  /**
+   * Returns the current warnings about reading and writing the records of this farm or record kind
+   * on this host.
+   */
   public List<Warning> warnings() {
     if (!endpoint.isOpen()) {
       return List.of(

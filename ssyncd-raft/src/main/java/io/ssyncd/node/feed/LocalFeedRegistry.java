@@ -70,8 +70,8 @@ public final class LocalFeedRegistry implements HostRecords {
   private volatile List<LocalFeed> publishedFeeds = List.of();
 
   /**
-   * The active feeds, indexed for fast lookup from any thread. Speed matters, because listing the
-   * replicated state looks up the feed of every record.
+   * The farms and record kinds that are being replicated, indexed for fast lookup from any thread.
+   * Speed matters, because listing the replicated state needs one lookup per record.
    */
   private volatile Map<Feed, LocalFeed> byFeed = Map.of();
 
@@ -82,19 +82,22 @@ public final class LocalFeedRegistry implements HostRecords {
    * Is notified on the node thread when the replication of a farm or record kind starts or stops.
    */
   public interface Listener {
-    /** Called after an attempt to open the feed's local endpoint. */
+    /**
+     * Called after an attempt, successful or not, to open the local endpoint of a farm or record
+     * kind.
+     */
     void onOpened(LocalFeed feed);
 
     /**
-     * Called before the feed's local endpoint is closed. The listener must not use the feed
-     * afterwards.
+     * Called before the local endpoint of a farm or record kind is closed. The listener must not
+     * use {@code feed} afterwards.
      */
     void onClosing(LocalFeed feed);
   }
 
   /**
-   * @param writeTimeout the time after which a write to a sink is interrupted
-   * @param promotionKinds the record kinds that a promotion writes
+   * @param writeTimeout the time after which a write to Pound or the kernel is interrupted
+   * @param promotionKinds the record kinds that a new leader restores to its Pound and kernel
    */
   public LocalFeedRegistry(
       List<Feed> configured,
@@ -143,7 +146,10 @@ public final class LocalFeedRegistry implements HostRecords {
     return publishedFeeds;
   }
 
-  /** Returns the successfully opened feeds of the given record kinds, in the order of the kinds. */
+  /**
+   * Returns the farms, and groups of tables or maps, that have one of the given record kinds and
+   * whose endpoint is open. The result follows the order of {@code kinds}.
+   */
   public List<LocalFeed> openFeedsOfKinds(Collection<Kind> kinds) {
     return kinds.stream()
         .flatMap(kind -> publishedFeeds.stream().filter(local -> local.feed().kind() == kind))
@@ -226,7 +232,10 @@ public final class LocalFeedRegistry implements HostRecords {
     return all.isEmpty() ? null : more > 0 ? named + "; and " + more + " more" : named;
   }
 
-  /** Opens the endpoints of newly started feeds and closes those of stopped feeds. */
+  /**
+   * Opens the endpoint of each farm or record kind whose replication was started, and closes the
+   * endpoint of each one whose replication was stopped.
+   */
   public void openStartedAndCloseStoppedFeeds() {
     if (closed) {
       return;
@@ -297,8 +306,8 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /**
-   * Returns whether a promotion writes the records of a farm, table or map, either directly or
-   * converted to another kind. Thread-safe.
+   * Returns whether this member, as a new leader, would restore the records of a farm, table or
+   * map, either directly or converted to another record kind. Thread-safe.
    */
   boolean isWrittenOnPromotion(Scope scope) {
     LocalFeed own = byFeed.get(Feed.of(scope));

@@ -81,8 +81,8 @@ final class SinkBacklog {
   private @Nullable Long excessSinceNanos;
 
   /**
-   * The counts at the start of a write. A successful write has covered all record changes and all
-   * losses counted here.
+   * The counter values at the start of a write to Pound or the kernel. If the write succeeds, the
+   * changes and losses counted here need no further write.
    *
    * @param recordChangeCount the number of changes to the replicated records so far
    * @param contentLossCount how many times Pound or the kernel has lost all its records so far
@@ -115,8 +115,8 @@ final class SinkBacklog {
   }
 
   /**
-   * Marks all changes so far as written. Called on the leader, whose changes originate in its own
-   * proxy or kernel.
+   * Marks all changes so far as written. Called on the leader, because its changes come from its
+   * own proxy or kernel and are therefore already there.
    */
   synchronized void markUpToDate() {
     written = changes;

@@ -167,7 +167,10 @@ public final class SinkHealth {
     return List.copyOf(all.values());
   }
 
-  /** Records that a write, or the start of ingest after it, failed and will be retried. */
+  /**
+   * Records a failure that will be retried. Either a write to Pound or the kernel failed, or the
+   * replication of local changes could not be started after the write.
+   */
   synchronized void onWriteFailed(Object writeToken, String error) {
     onWriteAborted(writeToken, error);
     transitionAfterWrite(SinkState.FAILED, writeToken);
@@ -176,8 +179,9 @@ public final class SinkHealth {
   /**
    * Stores the error of an aborted write without setting the state to FAILED.
    *
-   * <p>A new leader's initial write prevents other writes from changing the state. If that write
-   * was aborted, this method lifts the restriction, because its retry may not come soon.
+   * <p>While a new leader is restoring its records, other writes cannot change the state. If the
+   * aborted write is that restore, this method lets other writes change the state again, because
+   * the restore may not be retried soon.
    */
   synchronized void onWriteAborted(Object writeToken, String error) {
     lastError = error;
@@ -229,8 +233,8 @@ public final class SinkHealth {
     synchronized (this) {
       if (!anyLeft
           && status()
-              // Compare with the status from before the records were scanned. A difference means
-              // that another write has finished meanwhile, so anyLeft may be outdated.
+              // Change the state only if the status is still the same as before the scan above.
+              // Otherwise another write has finished meanwhile, and anyLeft may be outdated.
               .equals(now)) {
         transitionTo(SinkState.VERIFIED);
       }
@@ -254,7 +258,10 @@ public final class SinkHealth {
                 + " had a different value when read back.");
   }
 
-  /** Returns whether a promotion write is running or the last write failed. */
+  /**
+   * Returns whether this member, as a new leader, is still restoring its records, or whether the
+   * last write failed.
+   */
   synchronized boolean isPromotionWriteRunningOrLastWriteFailed() {
     return state == SinkState.WRITING || state == SinkState.FAILED;
   }

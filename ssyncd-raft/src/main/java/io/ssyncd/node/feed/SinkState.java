@@ -6,11 +6,11 @@ package io.ssyncd.node.feed;
  */
 public enum SinkState {
   /**
-   * The sink has not been written since the daemon started, or the last write was cancelled or its
+   * Nothing has been written since the daemon started, or the last write was cancelled, or its
    * result is obsolete.
    */
   IDLE,
-  /** A promotion is writing records to the sink. */
+  /** This member is a new leader and is restoring the replicated records to Pound or the kernel. */
   WRITING,
   /** All records were written and verified by reading them back. */
   VERIFIED,

@@ -39,7 +39,10 @@ public final class SourceStandbyController {
 
   /** Queues locally created records until they are forwarded to the leader. Thread-safe. */
   public interface ForwardingQueue extends StandbyIntake {
-    /** Queues a record that this member ingested as the leader but may not have committed. */
+    /**
+     * Queues a local record for forwarding to the next leader. This member read the record while it
+     * was the leader, but may not have committed it.
+     */
     void requeue(SessionRecord record);
 
     /**

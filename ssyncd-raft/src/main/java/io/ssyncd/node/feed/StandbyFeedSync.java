@@ -76,7 +76,7 @@ final class StandbyFeedSync {
   private @Nullable Long trafficNanos;
 
   /**
-   * Creates the state for a sink that needs a full sync.
+   * Creates the tracker for one farm or record kind. Its first write covers all records.
    *
    * @param retry the backoff after failed writes
    */

@@ -37,8 +37,8 @@ public final class StandbyProxyMarker {
   }
 
   /**
-   * Records that this host runs its proxies as a standby, and writes the marker file
-   * asynchronously. Called on the node thread.
+   * Records that this host's proxies also run while the host is a standby, and writes the marker
+   * file asynchronously. Called on the node thread.
    */
   void markProxiesRunOnStandby() {
     if (!set) {

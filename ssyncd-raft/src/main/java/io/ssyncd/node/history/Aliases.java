@@ -4,8 +4,9 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 
 /**
- * Normalises record keys, so that a record's history is followed across key formats. Older log
- * entries may identify a session's service by position, and newer ones by label.
+ * Maps equivalent record keys to one key, so that a record has a single history even if its key
+ * format changed. Older log entries may identify a session's Pound service by its position in
+ * pound.cfg, and newer ones by a stable ID.
  */
 public interface Aliases {
   /** The identity mapping, which treats every key as a separate record. */
@@ -29,8 +30,8 @@ public interface Aliases {
   SessionKey key(SessionKey key);
 
   /**
-   * Returns the record with its key and backend in canonical form, so that versions can be
-   * compared.
+   * Returns the record with its key and its backend each converted to one standard format. Two
+   * versions of a record can then be compared even if their log entries used different formats.
    */
   SessionRecord record(SessionRecord record);
 }

@@ -55,8 +55,9 @@ final class HistoryScan {
   }
 
   /**
-   * Discards all collected changes and restarts the scan, because the available log begins at
-   * {@code index}.
+   * Discards all collected changes and restarts the scan.
+   *
+   * @param index the oldest index that the Raft log still contains
    */
   void restartScanAtIndex(long index) {
     replayFilter = new LogReplayFilter(index);

@@ -7,10 +7,12 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Determines from the Raft log alone which entries took effect, using the same rules for duplicate
- * and stale entries as {@link io.ssyncd.table.SessionTable}. An epoch is one leader's period of
- * writing. If the compacted log starts in the middle of an epoch, the first batch is assumed valid
- * until a batch from a later epoch proves it stale.
+ * Determines from the Raft log alone which entries took effect. It skips duplicate entries and
+ * batches from deposed leaders by the same rules as {@link io.ssyncd.table.SessionTable}.
+ *
+ * <p>Each batch names its epoch, which is the log index of the entry with which its leader took
+ * over. That entry may have been compacted away. The first batch in the log is then assumed to be
+ * valid, unless a later batch shows that a newer leader had already taken over.
  */
 final class LogReplayFilter {
   private static final int MAX_REQUESTS = 4096;
@@ -48,12 +50,11 @@ final class LogReplayFilter {
   }
 
   /**
-   * Corrects a wrong guess about which leader was in office at the start of a compacted log. This
-   * class initially assumes that the first batch came from that leader. The guess was wrong if the
-   * given batch belongs to a newer leadership period (epoch) that also began before the log's first
-   * index.
+   * Checks the assumption that the first batch in a compacted log came from the leader of that
+   * time, and discards the assumption if it was wrong. It was wrong if the given batch comes from a
+   * newer leader that took over before the log's first index.
    *
-   * @return true if the guess was wrong and has been discarded
+   * @return true if the assumption was discarded
    */
   boolean discardInferredEpochIfStale(Entry.Batch batch) {
     boolean refuted = epochAssumed && batch.epoch() > epoch && batch.epoch() < firstLogIndex;

@@ -8,13 +8,13 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Merges records that were created on standbys, or on this member before it began to ingest, into
- * the replicated state by proposing them to the Raft log. The leader has one instance per term.
- * Thread-safe.
+ * Adds records that clients created on standbys to the replicated state, by proposing them to the
+ * Raft log. It does the same for records created on this member before it began to replicate as the
+ * leader. The leader has one instance per term. Thread-safe.
  *
- * <p>Each record is compared with the replicated state when its batch is built, because every
- * earlier batch has been applied by then. Merged records come first in a batch, so that the
- * leader's own changes to the same keys win.
+ * <p>A record is compared with its replicated version only when it is added to a batch. All earlier
+ * batches have been applied by then, so the replicated version is current. These records come first
+ * in a batch, so that the leader's own changes to the same keys overwrite them.
  */
 public final class ForwardedRecordMerger {
   private final IngestBatcher ingest;

@@ -11,8 +11,8 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class ImportIntake extends RecordImport {
   /**
-   * The maximum number of queued changes. It is far below the ingest queue's capacity, because an
-   * import must never overflow the queue.
+   * The maximum number of imported changes that may be queued. It is far below the capacity of the
+   * underlying queue, so that an import never causes an overflow, which would drop changes.
    */
   static final int MAX_PENDING = 1 << 16;
 

@@ -363,9 +363,10 @@ public final class IngestBatcher {
   }
 
   /**
-   * Triggers a full resync for each ingest queue that overflowed and now has space again. Must be
-   * called even if no batch was committed because a record limit rejected all queued changes. The
-   * overflow may have dropped deletions, which must still be replicated.
+   * Triggers a full resync for each queue that overflowed and now has space again.
+   *
+   * <p>Call this even if no batch was committed, as happens when a record limit rejects all queued
+   * changes. The overflow may have dropped deletions, and those must still be replicated.
    */
   private void notifyCapacityAvailable() {
     for (FeedIntake intake : intakes) {

@@ -17,8 +17,9 @@ final class IngestGate {
   private boolean closed;
 
   /**
-   * @param deadline the time after the election at which ingest starts for the farms whose sessions
-   *     are restored, even if other farms are not finished
+   * @param deadline how long after its election the leader waits for all records to be restored.
+   *     After that time, it replicates the local changes of each farm that is restored, without
+   *     waiting for the others.
    */
   IngestGate(Duration deadline) {
     this.deadline = deadline;

@@ -44,8 +44,8 @@ public final class LeaderTermFactory implements PromotionDelegate {
   /**
    * @param loop the node thread
    * @param ingestThread the thread that batches and proposes changes
-   * @param clock tracks the offset between this host's clock and the leader's clock that
-   *     timestamped the replicated kernel records
+   * @param clock tracks how far the clock that timestamped the replicated kernel records is ahead
+   *     of this host's clock
    */
   public LeaderTermFactory(
       NodeConfig config,

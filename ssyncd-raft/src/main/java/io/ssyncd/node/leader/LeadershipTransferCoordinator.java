@@ -137,10 +137,10 @@ public final class LeadershipTransferCoordinator {
       if (best.isEmpty()) {
         return failWithLogUnavailable("no other member that could become leader is reachable");
       }
-      // If the VIP follows the leader, refuse a successor with more outages than this member,
-      // because clients would lose service and the successor would hand leadership back. In other
-      // setups, accept such a successor, because its proxy may be configured to start only when it
-      // becomes leader.
+      // Check whether the successor would leave more clients unserved than this member does. If the
+      // VIP follows the leader, refuse such a successor, because clients would lose service and the
+      // successor would hand leadership back. In other setups, accept it, because its proxy may be
+      // configured to start only when it becomes leader.
       MemberReadiness its =
           members.find(best.get()).map(ClusterMemberView.MemberInfo::readiness).orElse(own);
       if (vipFollowsLeader

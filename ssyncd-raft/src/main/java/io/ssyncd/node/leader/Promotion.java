@@ -125,7 +125,10 @@ public final class Promotion {
     }
   }
 
-  /** Starts or ends a promotion after a change of this member's Raft role or term. */
+  /**
+   * Handles a change of this member's Raft role or term. Starts the steps of a new leader if this
+   * member has won an election, and ends them if it has lost leadership.
+   */
   public void onRoleChanged(Role role, long inTerm) {
     boolean now = role == Role.LEADER;
     if (leaderTerm != null && (!now || inTerm != term)) {

@@ -5,8 +5,8 @@ import io.ssyncd.node.feed.LeaderFeeds;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Creates the per-term components that a promotion needs, and transfers leadership if this member
- * must not lead.
+ * Creates the components that a new leader needs for its term, on behalf of {@link Promotion}. Also
+ * transfers leadership if this member must not lead.
  */
 public interface PromotionDelegate {
   /**

@@ -9,8 +9,9 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Holds the current promotion state and validates its transitions. Only the node thread changes the
- * state; any thread may read it.
+ * Holds this member's {@link NodeState}, which tracks its progress from follower to a leader that
+ * serves clients, and validates the transitions. Only the node thread changes the state; any thread
+ * may read it.
  */
 public final class PromotionState {
   private static final Logger log = LoggerFactory.getLogger(PromotionState.class);
@@ -83,7 +84,10 @@ public final class PromotionState {
     publish(next, leadership);
   }
 
-  /** Publishes a new snapshot of the state without validating or logging a transition. */
+  /**
+   * Sets the state, makes it visible to other threads, and runs the change callback. Does not
+   * validate or log the transition.
+   */
   void publish(NodeState next, LeadershipInfo leadership) {
     LeaderTerm leaderTerm = leadership.leaderTerm();
     view =
@@ -98,11 +102,12 @@ public final class PromotionState {
   }
 
   /**
-   * The leadership details that are published with the promotion state.
+   * The leadership details that are published together with this member's {@link NodeState}.
    *
    * @param leads whether this member is the Raft leader
-   * @param leaderTerm the current leader term; null if there is none
-   * @param allSinksWritten whether all sinks were written in that term
+   * @param leaderTerm this member's current period of leadership; null if there is none
+   * @param allSinksWritten whether the replicated records were written to all local proxies and
+   *     kernel tables in that period
    */
   record LeadershipInfo(boolean leads, @Nullable LeaderTerm leaderTerm, boolean allSinksWritten) {}
 

@@ -165,8 +165,9 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * Performs the next step of serving without a quorum, or of replicating the sessions from that
-   * time. Call several times a second.
+   * Keeps this member serving clients while there is no quorum, and replicates the sessions from
+   * that time once the quorum returns. Each call does the work that is due, so call it several
+   * times a second.
    *
    * @param leaderIsBetterPrepared whether another member leads and would lose fewer sessions than
    *     this one
@@ -243,8 +244,9 @@ public final class QuorumLossRecovery {
 
   private void markServingWithoutQuorum() {
     servedWithoutQuorum = true;
-    // Clear this flag, because it would make this member stop requesting leadership as soon as the
-    // cluster holds any records. Sessions created without a quorum must be replicated even then.
+    // While servedBeforeCluster is set, this member stops requesting leadership as soon as the
+    // cluster holds any records. Clear it, because sessions created without a quorum must be
+    // replicated even if the cluster has records.
     servedBeforeCluster = false;
     warning =
         WarningCatalogue.SERVED_ALONE.createWarning(

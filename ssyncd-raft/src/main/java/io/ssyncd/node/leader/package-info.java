@@ -2,19 +2,20 @@
  * Handles leadership: the promotion of a new leader, its lease, and leadership transfers. Internal
  * API. Start with {@link Promotion}.
  *
- * <p>A leader's write to a sink ends with its term, and the successor compares the sink again. An
- * operator's write on a follower is not fenced, because it writes only committed records. If an
- * earlier leader's OPEN entry commits late, the current leader starts a new epoch with another OPEN
- * entry.
+ * <p>A leader's writes to Pound and the kernel are aborted when its term ends, and the next leader
+ * compares its own Pound and kernel with the replicated state. An operator's write on a follower is
+ * not aborted by a leader change, because it writes only committed records. Each leader starts its
+ * leadership with a log entry (OPEN). If an earlier leader's OPEN entry commits late, the current
+ * leader starts again with another OPEN entry.
  *
- * <p>The lease lasts one election timeout. If the leader's process was paused for longer, it must
- * complete a read barrier before it renews the lease.
+ * <p>The leader's lease lasts one election timeout. If the leader's process was paused for longer,
+ * it must confirm its leadership with a read barrier before it renews the lease.
  *
- * <p>During a promotion, the leader writes the replicated records to its sinks. Record kinds are
- * written in the configured order, and the destinations of one kind are written in parallel. A
- * failed write is retried with a backoff from 100 ms to 2 s. If Pound or the kernel rejects only
- * some records, the write counts as complete and raises the warning {@code sink-partial}. Further
- * rules:
+ * <p>During a promotion, a new leader writes the replicated records to its Pound proxies and kernel
+ * tables. Record kinds are written in the configured order, and the destinations of one kind are
+ * written in parallel. A failed write is retried with a backoff from 100 ms to 2 s. If Pound or the
+ * kernel rejects only some records, the write counts as complete and raises the warning {@code
+ * sink-partial}. Further rules:
  *
  * <ul>
  *   <li>If you start replicating a farm after the promotion, a failed write to its Pound does not
@@ -34,9 +35,9 @@
  * that restarts forgets that it served without a quorum, and ssyncd's pre-release (before 1.0.0)
  * never makes this request.
  *
- * <p>Such a balancer would take leadership back after a planned handover until its sessions are
- * committed. The commands {@code switch}, {@code drain} and {@code maintenance on} therefore wait
- * up to 6 s for that commit.
+ * <p>Until its sessions are committed, such a balancer would take leadership back after a planned
+ * handover. The commands {@code switch}, {@code drain} and {@code maintenance on} therefore wait up
+ * to 6 s for that commit.
  *
  * <p>A balancer may already be serving clients before its daemon starts, and the leader of an empty
  * cluster must not take the VIP from it. A leader that has neither the VIP nor records therefore

@@ -18,7 +18,8 @@ final class ControlEntryListener implements TableListener {
   private final AtomicBoolean callbackScheduled = new AtomicBoolean();
 
   /**
-   * @param callback runs on the node thread after one or more control entries were applied
+   * @param callback runs on the node thread after a new leader's first log entry, an operator
+   *     command or a snapshot restore was applied. One run may cover several such entries.
    */
   ControlEntryListener(NodeLoop loop, Runnable callback) {
     this.loop = loop;

@@ -246,8 +246,9 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Returns whether this member leads without holding the VIP, and its promotion has finished or
-   * passed the deadline.
+   * Returns whether this member is the leader but does not hold the VIP. Returns false until the
+   * leader has restored all records to Pound and the kernel, or {@code promotion.deadline} has
+   * passed.
    */
   private boolean isLeadingWithoutVip() {
     PromotionState.PromotionSnapshot view = components.promotion.stateSnapshot();

@@ -39,7 +39,10 @@ public final class NodeShutdown {
     this.components = components;
   }
 
-  /** Stops ingest, waits briefly for the queued changes to commit, and ends the leader term. */
+  /**
+   * Stops reading local changes, waits briefly for the queued changes to commit, and then stops
+   * acting as the leader.
+   */
   public void drainIngest() {
     CompletableFuture<Void> committed = new CompletableFuture<>();
     NodeLoop loop = components.threads.node();

@@ -38,7 +38,10 @@ public record FarmHealth(SortedMap<String, FarmProblemType> problems) {
      * The proxy is not reachable, or the farm or other resource is unavailable for another reason.
      */
     AWAY,
-    /** The proxy accepts written sessions, but sends no session events. */
+    /**
+     * The proxy accepts the sessions that ssyncd writes to it, but does not report its own session
+     * changes.
+     */
     DEAF,
     /** The proxy would refuse replicated sessions. */
     UNPREPARED

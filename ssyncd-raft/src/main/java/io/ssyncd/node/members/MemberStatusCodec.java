@@ -307,7 +307,10 @@ public final class MemberStatusCodec {
     return NodeState.FOLLOWER;
   }
 
-  /** Decodes a farm problem, treating an unknown code as an unreachable proxy. */
+  /**
+   * Decodes the type of a farm's problem from its ordinal. An unknown ordinal is read as {@code
+   * AWAY}, which means that the farm is unavailable.
+   */
   private static FarmHealth.FarmProblemType decodeProblem(byte ordinal) {
     FarmHealth.FarmProblemType[] known = FarmHealth.FarmProblemType.values();
     return ordinal >= 0 && ordinal < known.length

@@ -20,11 +20,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Builds the warnings about cluster members, such as unreachable, lagging or not ready.
+ * Builds the warnings about cluster members that are, for example, unreachable, lagging or not
+ * ready for a failover.
  *
  * @param self this member's name
- * @param clockLimit the clock offset above which a warning is raised
- * @param failure returns why a member is unreachable, or null if unknown
+ * @param clockLimit the clock difference between members above which a warning is raised
+ * @param failure takes a member's name and returns why that member is unreachable, or null if the
+ *     reason is unknown
  * @param peers the members with their latest status messages
  */
 record MemberWarnings(
@@ -128,8 +130,8 @@ record MemberWarnings(
   }
 
   /**
-   * Warns about other members whose Pound would refuse sessions. The local endpoints report this
-   * member's own problems in more detail.
+   * Warns about other members whose Pound would refuse replicated sessions after a failover. This
+   * member is left out, because its own Pound checks produce more detailed warnings.
    */
   private Stream<Warning> buildWarningsForPeersWithUnpreparedPound() {
     return peers.stream()

@@ -88,8 +88,11 @@ public final class SuccessorSelector {
   }
 
   /**
-   * Returns whether the named member is another member whose outages and session losses are
-   * strictly less severe than this member's.
+   * Returns whether a failover to the named member would cause fewer outages or lost sessions than
+   * a failover to this member. Returns false if the name is this member's own, or if the named
+   * member has sent no status message.
+   *
+   * @param own this member's readiness for a failover
    */
   public boolean isBetterPreparedThanSelf(@Nullable String member, MemberReadiness own) {
     return !self.equals(member)

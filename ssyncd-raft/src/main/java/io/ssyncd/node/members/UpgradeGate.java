@@ -17,9 +17,11 @@ import java.util.function.Function;
 
 /**
  * Prevents the leader from proposing log entries that members on an older release cannot read
- * during a rolling upgrade. An entry format is allowed once every member has reported support for
- * it, or if the replicated state already uses it. The format then stays allowed until a new
- * leadership period (epoch) starts. Thread-safe.
+ * during a rolling upgrade.
+ *
+ * <p>An entry format is allowed once every member has reported support for it, or if the replicated
+ * state already uses it. That permission is cached until a new leader starts writing or a backup is
+ * restored; see {@link SessionTable#epoch}. Thread-safe.
  */
 public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   /**
@@ -112,8 +114,9 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
 
   /**
    * Returns whether the replicated state already contains data in the given log entry format.
-   * Checking for {@link #LABELS} scans all sessions, so the caller does that at most once per
-   * leadership period (epoch).
+   *
+   * <p>For the format {@link #LABELS} (sessions with stable service IDs), this check scans all
+   * Pound sessions. The caller therefore repeats it only after a leader change or a backup restore.
    */
   private boolean isFormatInReplicatedState(int formatCode) {
     return formatCode == LABELS

@@ -1,10 +1,10 @@
 /**
- * The status messages that members exchange outside the Raft log, and the comparisons based on
- * them. Internal API. Start with {@link ClusterMemberView}.
+ * The status messages that members exchange outside the Raft log, and the comparisons of members
+ * that use these messages. Internal API. Start with {@link ClusterMemberView}.
  *
- * <p>The leader sends the other members a list of the backends that were enabled or disabled with
- * {@code poundctl}. This list is sent outside the Raft log, because members that run ssyncd's
- * pre-release would halt on the unknown entry type.
+ * <p>The leader's status message also lists the backends that were enabled or disabled with {@code
+ * poundctl}. Replicating that list through the Raft log would need a new entry type, and a member
+ * that runs a pre-release version of ssyncd halts on an unknown type.
  */
 @NullMarked
 package io.ssyncd.node.members;

@@ -50,8 +50,13 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
   private volatile boolean forwarding;
 
   /**
-   * @param table the replicated state with timestamps in this host's clock
-   * @param wake triggers forwarding; called on the source's thread after each record is queued
+   * Creates an empty queue.
+   *
+   * @param table the replicated state, with timestamps converted to this host's clock
+   * @param readsLabels whether all members can read session keys that name a Pound service by a
+   *     stable ID (a label)
+   * @param wake triggers forwarding to the leader; called after each record is queued, on the
+   *     thread that reads Pound or the kernel
    */
   FeedForwardingQueue(
       LocalFeed local, TableView table, BooleanSupplier readsLabels, Runnable wake) {

@@ -41,7 +41,10 @@ final class RecordForwarder {
 
   private @Nullable String leader;
 
-  /** Numbers the requests, so that a late response of an earlier leader is ignored. */
+  /**
+   * The number of the latest forwarding request. It is used to ignore a late response to a request
+   * that was sent to an earlier leader.
+   */
   private long requestNumber;
 
   /** Whether a request is in flight or a retry is scheduled. */
@@ -50,9 +53,11 @@ final class RecordForwarder {
   private boolean failureLogged;
 
   /**
-   * @param requestSender sends a request to a member, which may be the local member
-   * @param aheadMs supplies how many milliseconds the clock that timestamped the replicated records
-   *     is ahead of this host's clock
+   * Creates a forwarder that sends the records in {@code queue} to the leader.
+   *
+   * @param requestSender sends a request to the named member, which may be this member
+   * @param aheadMs supplies a clock offset in milliseconds: the clock that timestamped the
+   *     replicated records minus this host's clock
    * @param wake schedules a call of {@link #sendNextBatchToLeader}
    */
   RecordForwarder(

@@ -30,9 +30,12 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends the leader the records that clients create in this host's Pound or kernel while this member
- * is not replicating them itself. On the leader, also merges the records sent by all members,
- * including itself, into the replicated state.
+ * Forwards locally created sessions to the leader, and merges them into the replicated state there.
+ *
+ * <p>Clients can create records in this host's Pound or kernel while this member cannot propose
+ * them to the Raft log, for example because it is a follower. This class sends such records to the
+ * leader. On the leader, it merges the records that any member has sent, including the leader
+ * itself.
  */
 public final class SessionMerge implements StatusPart, TableListener {
   /**
@@ -50,11 +53,12 @@ public final class SessionMerge implements StatusPart, TableListener {
   private static final Duration RECHECK = Duration.ofMillis(20);
 
   /**
-   * The threads that forwarding uses.
+   * The threads that take part in forwarding local records to the leader.
    *
-   * @param node owns the feeds and the leader term
-   * @param sender filters and sends the records
-   * @param vipPoller polls for the VIP
+   * @param node the member's main event loop, which owns the per-farm replication state and the
+   *     leader's state
+   * @param sender selects the records to forward and sends them
+   * @param vipPoller checks whether this host holds the VIP
    */
   public record ForwardingThreads(NodeLoop node, NodeLoop sender, NodeLoop vipPoller) {}
 
@@ -79,9 +83,13 @@ public final class SessionMerge implements StatusPart, TableListener {
   private final AtomicBoolean vipPollScheduled = new AtomicBoolean();
 
   /**
-   * @param aheadMs supplies how many milliseconds the clock that timestamped the replicated records
-   *     is ahead of this host's clock
-   * @param leading supplies the sources and sinks of the current leader term, or null on a
+   * Creates the component that forwards local records and, on the leader, merges them.
+   *
+   * @param aheadMs supplies a clock offset in milliseconds: the clock that timestamped the
+   *     replicated records minus this host's clock
+   * @param readsLabels whether all members can read session keys that name a Pound service by a
+   *     stable ID (a label)
+   * @param leading supplies the leader's readers and writers of Pound and the kernel, or null on a
    *     follower; called on the node thread
    */
   public SessionMerge(
@@ -118,7 +126,10 @@ public final class SessionMerge implements StatusPart, TableListener {
     }
   }
 
-  /** Discards the feed's forwarding queue. Called on the node thread. */
+  /**
+   * Discards the records that wait to be forwarded to the leader for one farm or record kind,
+   * because its local replication is being closed. Called on the node thread.
+   */
   public void onFeedClosing(LocalFeed local) {
     forwarders.remove(local.feed());
   }
@@ -181,9 +192,11 @@ public final class SessionMerge implements StatusPart, TableListener {
 
   /**
    * Removes a record from the forwarding queues if a committed batch already contains the same or a
-   * newer version. This happens when a deposed leader has queued its unconfirmed changes for
-   * forwarding, and its last batch commits after all. Forwarding the record again could undo a
-   * later deletion.
+   * newer version.
+   *
+   * <p>A leader that steps down queues its uncommitted changes for forwarding to the new leader.
+   * Its last batch may still commit afterwards. Forwarding those records as well could bring back a
+   * record that was deleted in the meantime.
    */
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {

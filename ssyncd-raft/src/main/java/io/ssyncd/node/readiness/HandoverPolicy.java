@@ -29,11 +29,14 @@ public final class HandoverPolicy {
   static final int MAX_FUTILE_HANDOVERS = 3;
 
   /**
-   * The upper limit of the growing pause between two leadership handovers.
+   * A period with two uses:
    *
-   * <p>A member also counts how often each of its problems disappeared when it stepped down, to
-   * recognise problems that leading causes. After leading for this long, it resets the counts of
-   * the problems that it no longer has.
+   * <ul>
+   *   <li>It is the longest pause between two leadership handovers. The pause doubles after each
+   *       handover until it reaches this value.
+   *   <li>A member that has been leader for this long resets the {@link #futile} counts of the
+   *       problems that it no longer has, because leading evidently does not cause those problems.
+   * </ul>
    */
   static final Duration STABLE = Duration.ofMinutes(1);
 
@@ -165,7 +168,10 @@ public final class HandoverPolicy {
     atHandover.clear();
   }
 
-  /** Returns whether this member, as the leader, would eventually hand over to the candidate. */
+  /**
+   * Returns whether this leader's current problems justify a handover to the candidate. Unlike
+   * {@link #shouldHandOverNowTo}, this method ignores how long the problems have lasted.
+   */
   public boolean wouldEventuallyHandOverTo(MemberReadiness candidate) {
     return isHandoverJustified(candidate, subject -> true);
   }
@@ -192,12 +198,12 @@ public final class HandoverPolicy {
   }
 
   /**
-   * Returns whether the candidate is strictly better than this member, and is less affected by at
-   * least one problem that justifies a handover.
+   * Returns whether the candidate is better prepared than this member overall, and would also
+   * improve at least one problem that justifies a handover.
    *
-   * <p>The candidate's intentional limitations count as problems here. For example, a standby that
-   * is configured to restore sessions only on promotion is no better than a leader that is still
-   * restoring them.
+   * <p>A limitation that the operator configured on the candidate counts as a problem here. For
+   * example, a standby may be configured to write sessions to Pound only once it becomes leader.
+   * That standby is no better than a leader that is still writing them.
    *
    * @param problemFilter selects the resources, such as farms, whose problems are considered
    */

@@ -31,9 +31,10 @@ public final class MemberReadinessRanking {
    * Orders members by their suitability as the next leader; the better member is greater. The order
    * is total and consistent with {@link #isBetter}.
    *
-   * <p>It first counts each member's resources with an outage, then those that would lose sessions,
-   * then those with unwritten records. Ties are broken by intentionally configured limitations and
-   * by the estimated time to catch up.
+   * <p>The member with fewer affected resources, such as farms, is better. Resources that would be
+   * unavailable after a failover are compared first, then those that would lose sessions, then
+   * those that would be delayed. In a tie, the order prefers fewer limitations configured by the
+   * operator, and finally the shorter estimated time to catch up.
    */
   public static final Comparator<MemberReadiness> SUCCESSOR_ORDER =
       Comparator.<MemberReadiness>comparingInt(
@@ -100,9 +101,10 @@ public final class MemberReadinessRanking {
   }
 
   /**
-   * Returns whether a planned handover would make service worse. That is the case if the target has
-   * an outage or a session loss that the leader does not have, unless the handover would also fix a
-   * more severe problem of the leader.
+   * Returns whether handing leadership to {@code target} would be worse for clients than keeping
+   * the current leader. That is the case if the target would cause an outage or lose sessions where
+   * the leader does not. The result is still false if the handover would fix a more severe problem
+   * of the leader.
    */
   public static boolean isTargetWorseThanLeader(MemberReadiness target, MemberReadiness leader) {
     for (int level = TOTAL_OUTAGE; level >= LOSS; level--) {

@@ -32,8 +32,9 @@ public final class ReadinessLog {
               if (before != null && isSameProblem(before.get(subject), its)) {
                 return;
               }
-              // Log cluster-wide problems at info level, because every election causes them
-              // briefly, and lasting ones have their own log messages.
+              // Log a backlog or a cluster-wide problem, such as a missing quorum, only at info
+              // level. Every election briefly causes cluster-wide problems, and those that last are
+              // logged elsewhere.
               if (its.state() == Readiness.State.CATCHING_UP
                   || subject.equals(MemberReadiness.CLUSTER)) {
                 log.info("{}", describeProblem(member, subject, its));

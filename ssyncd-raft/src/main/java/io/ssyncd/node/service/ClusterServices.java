@@ -35,8 +35,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class ClusterServices {
   /**
-   * The maximum number of services, because their status messages share one size-limited member
-   * status message.
+   * The maximum number of cluster services. The number is limited because each service adds its
+   * status to the member's status message, which has a maximum size.
    */
   public static final int MAX_SERVICES = 3;
 
@@ -121,7 +121,10 @@ public final class ClusterServices {
     return subjects;
   }
 
-  /** Returns a member's total lag over all services; see {@link ClusterService#lag}. */
+  /**
+   * Returns how far the member's copies of the services' data, such as file sets and datasets, lag
+   * behind. The result is the sum of {@link ClusterService#lag} over all services.
+   */
   public long totalReplicationLagOf(String member) {
     return services.values().stream().mapToLong(service -> service.lag(member)).sum();
   }
@@ -145,8 +148,9 @@ public final class ClusterServices {
   }
 
   /**
-   * Notifies one service of the promotion. If the service fails, the future never completes, so the
-   * promotion deadline applies.
+   * Tells one service that this member has become the leader, and returns a future that completes
+   * when the service is ready. If the service fails, the future never completes, so the new leader
+   * waits until {@code promotion.deadline} has passed.
    */
   private static CompletableFuture<Void> notifyPromoted(
       ClusterService service, LeaderTerm leaderTerm) {

@@ -12,11 +12,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class FormerLeaderVipRetention {
   /**
-   * How long a former leader waits for its promoted successor to preempt the VIP. keepalived needs
-   * 0.7 s for that with {@code advert_int 0.2}.
+   * How long a former leader keeps the VIP after the new leader has restored all sessions. During
+   * this time, the new leader's keepalived should preempt the VIP, which takes 0.7 s with {@code
+   * advert_int 0.2}.
    *
    * <p>With slower advertisements or {@code nopreempt}, the VIP moves only when the former leader
-   * gives it up after this timeout. The successor already has the highest VRRP priority by then.
+   * gives it up after this timeout. The new leader already has the highest VRRP priority by then.
    */
   static final Duration PREEMPTION_TIMEOUT = Duration.ofMillis(1500);
 

@@ -28,7 +28,10 @@ public final class LeaderChangeHistory {
   private long atNanos;
   private @Nullable Long leaderlessNanos;
 
-  /** Whether the leader's reported promotion state is known to come from the current term. */
+  /**
+   * Whether the {@link NodeState} that the leader last reported is known to belong to the current
+   * Raft term. If false, the report may be left over from an earlier term of the same leader.
+   */
   private boolean stateIsFromCurrentTerm;
 
   private boolean timingPromotion;
@@ -41,9 +44,11 @@ public final class LeaderChangeHistory {
   }
 
   /**
-   * Records a leader change, or the progress of the current leader's promotion.
+   * Records a leader change, or how long the current leader took to restore the sessions and start
+   * replicating (its promotion).
    *
-   * @param stateOfMember returns a member's reported promotion state, or null if unknown
+   * @param stateOfMember returns the {@link NodeState} that the named member last reported, or null
+   *     if it is unknown
    */
   public synchronized void recordLeaderAndPromotionProgress(
       LogStatus log, Function<String, @Nullable NodeState> stateOfMember) {
@@ -75,8 +80,8 @@ public final class LeaderChangeHistory {
     term = inTerm;
     atNanos = now;
     leaderlessNanos = null;
-    // If the first leader that this member sees is already serving, the duration of its promotion
-    // is unknown.
+    // Do not measure how long the leader takes to restore the sessions if it had already finished
+    // when this member first saw a leader. This member then missed the election.
     timingPromotion = !(first && isServing(state));
     stateIsFromCurrentTerm = !isServing(state);
   }

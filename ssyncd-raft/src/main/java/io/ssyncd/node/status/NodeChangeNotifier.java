@@ -13,8 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notifies listeners when this member's promotion state changes or the quorum is lost or regained.
- * A brief quorum loss during an election is not reported. Confined to the node thread.
+ * Notifies listeners when this member's {@link NodeState} changes, for example from FOLLOWER to
+ * ELECTED, and when the quorum is lost or regained. A brief quorum loss during an election is not
+ * reported. Confined to the node thread.
  */
 public final class NodeChangeNotifier {
   private static final Logger log = LoggerFactory.getLogger(NodeChangeNotifier.class);
@@ -43,7 +44,8 @@ public final class NodeChangeNotifier {
   }
 
   /**
-   * Notifies the listeners if the promotion state has changed. Call after every state transition.
+   * Notifies the listeners if this member's {@link NodeState} has changed, for example from
+   * FOLLOWER to ELECTED. Call after every state transition.
    */
   public void notifyIfStateChanged() {
     NodeState now = promotion.get().state();
@@ -55,8 +57,8 @@ public final class NodeChangeNotifier {
   }
 
   /**
-   * Notifies the listeners if the quorum was lost or regained. Call several times per {@code
-   * quorumGracePeriod} period.
+   * Notifies the listeners if the quorum was lost or regained. Call periodically, at an interval
+   * much shorter than {@code quorumGracePeriod}.
    */
   public void tick(LogStatus status) {
     long now = System.nanoTime();

@@ -52,7 +52,8 @@ public final class ReadinessMonitor {
   /**
    * The components from which this member's failover readiness is computed.
    *
-   * @param caughtUp whether the member has applied the committed log once since its start
+   * @param caughtUp whether the member has caught up with the committed Raft log at least once
+   *     since the daemon started
    * @param vipReadiness whether keepalived would give the VIP to this member
    */
   public record ReadinessSources(
@@ -185,8 +186,9 @@ public final class ReadinessMonitor {
   }
 
   /**
-   * Reports unreachable voters and a missing quorum. An unreachable voter could leave this member
-   * without a quorum when the leader fails.
+   * Returns a readiness problem if this member cannot reach another voting member, or has no
+   * quorum. Even one unreachable voter matters, because this member may need that vote to be
+   * elected when the leader fails.
    */
   private Readiness connectivityReadiness() {
     List<String> unreachable =

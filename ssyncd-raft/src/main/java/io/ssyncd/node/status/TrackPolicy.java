@@ -47,8 +47,8 @@ public final class TrackPolicy {
   }
 
   /**
-   * Returns whether the local replica has been written to Pound and the kernel, and no other member
-   * has led since.
+   * Returns whether this member, while it had no quorum, wrote its own copy of the replicated
+   * records to Pound and the kernel. Becomes false again once another member is the leader.
    */
   boolean isLocalReplicaRestored() {
     return replicaWritten;
@@ -163,11 +163,11 @@ public final class TrackPolicy {
   }
 
   /**
-   * Lowers the track file value while the cluster has no records and another host may be serving
-   * clients, so that this host does not take the VIP from that host.
+   * Lowers this host's VRRP priority while the replicated state is still empty and another host may
+   * be serving clients. Taking the VIP from that host would lose its unreplicated sessions.
    *
-   * @param possiblyServingPeer describes the member that may have unreplicated sessions; null if
-   *     there is none
+   * @param possiblyServingPeer text that says which member may have such sessions; null if there is
+   *     none
    */
   TrackValue lowerWhileClusterHasNoRecords(
       TrackValue baseValue,

@@ -119,8 +119,8 @@ public final class TrackUpdater {
   }
 
   /**
-   * Returns whether the local replica has been written to Pound and the kernel, and no other member
-   * has led since.
+   * Returns whether this member, while it had no quorum, wrote its own copy of the replicated
+   * records to Pound and the kernel. Becomes false again once another member is the leader.
    */
   public boolean isLocalReplicaRestored() {
     return policy.isLocalReplicaRestored();
@@ -183,9 +183,9 @@ public final class TrackUpdater {
         policy.lowerWhileClusterHasNoRecords(
             now, describePeerThatMayBeServingClients(), view, nanos);
     if (now.value() == TrackFile.READY) {
-      // Keep the track value READY (100) only if the last writes to Pound and the kernel left no
-      // records missing. This needs its own check, because the member's readiness does not cover a
-      // full kernel table, or a plug-in that reports no readiness.
+      // Lower the track value from READY (100) to DEGRADED (50) if the last writes to Pound and the
+      // kernel left records missing. The readiness check above is not enough, because it does not
+      // detect a full kernel table, and a plug-in may not report its readiness.
       String refused = feeds.describeMissingRecords();
       now =
           refused == null
@@ -269,8 +269,8 @@ public final class TrackUpdater {
   }
 
   /**
-   * Returns whether this host may still be keeping the VIP. That is the case if its track file
-   * value is high enough to keep the VIP, and the VIP is not known to be elsewhere. Unlike {@link
+   * Returns whether this host may still hold the VIP and has a VRRP priority that is high enough to
+   * keep it (a track file value of at least {@link TrackFile#DEGRADED}). Unlike {@link
    * #isKeepingVipForSuccessor}, this can also be true during an election.
    */
   public boolean hasHighVrrpPriorityAndMayHoldVip() {

@@ -14,8 +14,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class KeepalivedHealthProbe {
   /**
-   * keepalived normally counts as hung when the unread data on its VRRP socket keeps growing. A
-   * full socket buffer cannot grow, so this many unread bytes also count as a hang.
+   * The number of unread bytes on keepalived's VRRP socket at which keepalived counts as hung. A
+   * hang is normally detected because the number keeps growing, but it stops growing once the
+   * socket buffer is full.
    */
   private static final long LONG_QUEUE_BYTES = 64 * 1024;
 

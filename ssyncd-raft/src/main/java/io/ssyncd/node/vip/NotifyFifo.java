@@ -122,8 +122,8 @@ final class NotifyFifo implements AutoCloseable {
   }
 
   private FileChannel open() throws IOException {
-    // Read the file's identity before opening it, so that a replacement in between is detected by
-    // the next check.
+    // Read the FIFO's device and inode before opening it. If keepalived replaces the FIFO between
+    // these two steps, closeIfReplaced then sees a different inode and has the FIFO reopened.
     Object key = fileKey();
     if (key == null) {
       throw new NoSuchFileException(file.toString());

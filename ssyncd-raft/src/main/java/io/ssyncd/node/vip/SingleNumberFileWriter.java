@@ -19,7 +19,10 @@ final class SingleNumberFileWriter {
 
   private SingleNumberFileWriter() {}
 
-  /** Replaces the file. Links are not followed, because another user may have created them. */
+  /**
+   * Replaces the file with one that contains {@code value}. If the path is a link, the link itself
+   * is replaced, because another user may have created it to redirect the write.
+   */
   static void replace(Path file, long value) throws IOException {
     Path next = file.resolveSibling("." + file.getFileName() + ".next");
     Strangers.link(file)

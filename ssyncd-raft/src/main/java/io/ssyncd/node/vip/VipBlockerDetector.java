@@ -35,9 +35,9 @@ final class VipBlockerDetector {
    * How long this host counts as unable to take the VIP after a failed keepalived check has lowered
    * its VRRP priority to the minimum of 1.
    *
-   * <p>A timeout is needed because the priority may not rise when the check recovers. ssyncd reacts
-   * to the failure by subtracting 50 through the track file, which keeps a base priority of 51 or
-   * less at 1.
+   * <p>ssyncd cannot simply wait for the priority to rise again. It reacts to the failure by
+   * subtracting a further 50 through the track file. If the configured priority is 51 or less, that
+   * alone keeps the priority at 1, even after the check has recovered.
    */
   static final Duration LOW_PRIORITY_RETENTION = Duration.ofMinutes(1);
 

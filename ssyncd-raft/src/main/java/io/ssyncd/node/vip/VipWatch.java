@@ -98,8 +98,9 @@ public final class VipWatch {
   }
 
   /**
-   * Returns whether keepalived reported MASTER within the given time. This host may have held the
-   * VIP too briefly for a poll to notice, and still have attracted clients with its gratuitous ARP.
+   * Returns whether keepalived reported the VRRP state MASTER during the last {@code time}. This
+   * detects that the host held the VIP too briefly for a poll to notice. Clients may still have
+   * followed its gratuitous ARP to this host.
    */
   public boolean becameMasterWithin(Duration time) {
     return states != null && states.becameMasterWithin(time);
@@ -144,8 +145,8 @@ public final class VipWatch {
       location = now ? Location.HERE : Location.ELSEWHERE;
       warning = null;
     } catch (SocketException e) {
-      // Keep the last known VIP location. Otherwise a read error would stop this member from
-      // replicating its new sessions.
+      // Keep the last known VIP location. If a read error counted as losing the VIP, this member
+      // would stop replicating its new sessions.
       if (warning == null) {
         log.warn("Cannot read this host's IP addresses, so the VIP holder is unknown.", e);
       }

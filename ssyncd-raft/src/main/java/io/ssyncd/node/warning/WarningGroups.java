@@ -39,9 +39,11 @@ public final class WarningGroups {
   private WarningGroups() {}
 
   /**
-   * Groups warnings by root cause. Each group starts with root causes that have the same code and
-   * advice, followed by the warnings that result from them. The advice of a group's first warning
-   * applies to the whole group. Groups are ordered as their root causes are in the input.
+   * Groups warnings by root cause. Warnings that no other warning causes share a group if they have
+   * the same code and advice. Every other warning is appended to the group of its root cause.
+   *
+   * <p>The advice of a group's first warning applies to the whole group. The groups keep the input
+   * order of their first warnings.
    */
   public static List<List<Warning>> groupByCause(List<Warning> warnings) {
     Map<List<String>, List<Warning>> groups = new LinkedHashMap<>();
@@ -96,9 +98,11 @@ public final class WarningGroups {
   }
 
   /**
-   * Returns whether the warning {@code cause} is the reason for the warning {@code effect}, whose
-   * catalogue entry is {@code entry}. Both warnings concern the same member. The cause relation
-   * must have no cycles.
+   * Returns whether the warning {@code cause} explains the warning {@code effect}. Both must
+   * concern the same member. When adding a rule here, make sure that no warning can become its own
+   * cause, directly or through other warnings.
+   *
+   * @param entry the catalogue entry of {@code effect}
    */
   private static boolean isCauseOf(Warning cause, WarningCatalogue entry, Warning effect) {
     boolean sameSubject = haveSameField(WarningField.SUBJECT, cause, effect);

@@ -167,8 +167,8 @@ public final class PackedMap {
   }
 
   /**
-   * Splits or merges one segment if the average segment size requires it. Never splits into more
-   * segments than records.
+   * Splits one segment if the segments have become too large on average, or merges two if they have
+   * become too small. Does not split if there would then be more segments than records.
    */
   private void splitOrMergeSegmentIfNeeded() {
     if (bytes > (long) segmentCount * SEGMENT_BYTES && segmentCount < size) {

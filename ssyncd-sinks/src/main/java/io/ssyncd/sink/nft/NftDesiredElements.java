@@ -35,11 +35,12 @@ final class NftDesiredElements {
   private final Set<Bytes> convertedKeys = new HashSet<>();
 
   /**
-   * Collects the desired elements of a map.
+   * Determines which elements an nftables map should contain.
    *
+   * @param cluster the replicated state
    * @param records the map's replicated records
    * @param recent converts the xt_recent entries that also belong in the map, if any
-   * @param tally receives the records that the map cannot hold
+   * @param tally the write report, which counts the records that the map cannot hold as refused
    */
   NftDesiredElements(
       MapShape map,

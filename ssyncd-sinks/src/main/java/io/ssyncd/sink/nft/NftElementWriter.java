@@ -174,9 +174,11 @@ final class NftElementWriter {
 
   /**
    * Rewrites the nftables elements that would expire too late because their write was slow. The
-   * kernel starts an element's timeout only when the write completes, which delays the expiry by up
-   * to the duration of the write. If an element's expiry is delayed by more than that, a packet has
-   * refreshed the element, so it is left unchanged.
+   * kernel starts an element's timeout only when the write completes, so the expiry can be late by
+   * up to the write's duration.
+   *
+   * <p>An element that expires even later than the write's duration explains was refreshed by a
+   * packet, and is left unchanged.
    */
   private void correctLateExpiries(List<Element> sent, long tookMs)
       throws IOException, InterruptedException, FencedException {

@@ -92,7 +92,7 @@ final class NftMapSync {
     if (order.dryRun()) {
       return reportDryRunAndCountNeededElements();
     }
-    // Look up the elements that are about to be removed once more. An element must stay if its
+    // Read each element from the kernel again before removing it. An element must stay if its
     // client has sent a packet since the removal was planned.
     writer.refreshFromKernel(dropped);
     dropped.removeIf(
@@ -128,8 +128,10 @@ final class NftMapSync {
   }
 
   /**
-   * Counts in the dry-run report how many elements would be written, removed or refused because the
-   * map is full. Returns the number of elements that the map would hold if it had no size limit.
+   * Completes a dry run. Adds to the report how many elements would be written, how many would be
+   * removed, and how many would not fit into the map.
+   *
+   * @return the number of elements that the map would hold if it had no size limit
    */
   private int reportDryRunAndCountNeededElements() {
     int staying = existing.size() - dropped.size();
@@ -150,8 +152,9 @@ final class NftMapSync {
   }
 
   /**
-   * Reads the map's current elements. A listing can miss elements, so keys that appear to have been
-   * deleted are also looked up individually.
+   * Reads the nftables map's current elements from the kernel. The kernel's listing of a map can
+   * omit elements. A replicated element that the last scan found but this listing lacks is
+   * therefore looked up by key before it counts as deleted.
    */
   private void loadExistingElements(NftElementWriter writer) throws IOException {
     Optional<Collection<Bytes>> keys = wanted.keysToLookUp();
@@ -190,9 +193,10 @@ final class NftMapSync {
         deletedLocally++;
       } else if (current == null && wanted.wasDeletedDuringWrite(each, now)) {
         // Do not restore the element, because it was deleted from the replicated state while this
-        // write was running. This check must come after the seenByPoller check. The poller forgets
-        // a locally deleted key once the deletion is committed, and only this check then catches
-        // that key.
+        // write was running. Keep this check after the seenByPoller check. For an element that was
+        // deleted on this host, seenByPoller is true only until the deletion is committed, and this
+        // check is true from then on. In the opposite order, a commit between the two checks would
+        // escape both.
         tally.unchanged(1);
       } else if (!isValidBackend.test(each.data())) {
         tally.refused(
@@ -274,8 +278,8 @@ final class NftMapSync {
       existing.clear();
       maps.list(map, each -> existing.put(each.key(), each));
     }
-    // On a busy host, a slow lookup can distort the computed expiry time, so read apparent
-    // mismatches again.
+    // Read an element again if it seems to differ from what was written. Its expiry time is
+    // computed from its remaining lifetime, so a slow lookup on a busy host can make it look wrong.
     for (int rechecks = 0; rechecks < MAX_RECHECKS; rechecks++) {
       List<Bytes> off =
           written.stream().filter(each -> !isUpToDate(each)).map(Element::key).toList();

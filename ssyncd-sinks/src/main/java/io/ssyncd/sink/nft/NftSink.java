@@ -249,9 +249,10 @@ public final class NftSink implements SessionSink {
     }
     Optional<RecentToNftConverter> recent = scopes.findXtRecentConverterForMap(mapName);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, mapName));
-    // On a follower, only ssyncd changes the nftables map, so a background write needs only the
-    // records that changed since the last write. The exception is a request that names no maps.
-    // That request is the periodic full write, which compares all records.
+    // Decide whether to compare all records with the nftables map, or only those that changed since
+    // the last write. The changed records are enough for a follower's background write, because
+    // only ssyncd changes the map on a follower. The periodic full write, whose request names no
+    // maps, still compares all records.
     Map<SessionKey, SessionRecord> recordsByKey =
         order.routine() && recent.isEmpty() ? NftRecordsToWrite.byKey(records) : Map.of();
     NftRecordsToWrite changed =

@@ -14,8 +14,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks whether the cause of an earlier nftables write warning still exists. A follower may not
- * write again for months, while operators clear maps and load rules. Thread-safe.
+ * Checks whether the cause of a warning from an earlier write to an nftables map still exists. The
+ * warning cannot simply stay until the next write, because a follower may not write for months. An
+ * operator may have fixed the cause long before, by clearing the map or loading rules. Thread-safe.
  */
 final class NftWarningChecker {
   static final String MISSING = WarningCatalogue.NFT_MAP_MISSING.code();

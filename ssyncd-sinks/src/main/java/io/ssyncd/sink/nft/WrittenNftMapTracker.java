@@ -58,8 +58,9 @@ final class WrittenNftMapTracker {
 
   /**
    * Whether {@link #drainMapsNeedingRewrite} was called since the last {@link
-   * #checkForLostElements}. Only followers poll, so true means that this member is a follower. Only
-   * a follower checks its nftables maps for lost elements.
+   * #checkForLostElements}. Only a follower calls the first method, so this flag shows that the
+   * member is a follower. The check for lost elements is skipped if the flag is false, because it
+   * must not run on the leader.
    */
   private final AtomicBoolean polledSinceVerify = new AtomicBoolean();
 

@@ -94,9 +94,12 @@ public final class BackupListener implements AutoCloseable {
   }
 
   /**
-   * Creates a listener that opens its port whenever this member is the leader.
+   * Creates a server for legacy backups (standbys that run the C++ ssyncd). Its port is open only
+   * while this member is the leader.
    *
-   * @param localRecords translates replicated sessions to the indexes of this host's Pound
+   * @param stamps converts xt_recent timestamps to jiffies for the backups
+   * @param localRecords translates the stable service and backend IDs of replicated sessions to
+   *     positions in this host's pound.cfg
    * @param isLeader returns whether this member is the leader and has applied all committed
    *     entries; polled twice per second and after {@link #look}
    */

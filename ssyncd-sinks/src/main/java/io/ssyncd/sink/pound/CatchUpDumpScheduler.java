@@ -13,10 +13,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Requests a session dump to recover the events that Pound drops while ssyncd writes to it.
- * Frequent dumps under load have crashed Pound 2.8a.15, and a dump delays the next write. One dump
- * therefore covers a burst of writes, and dumps become rarer while the writes continue.
- * Thread-safe.
+ * Schedules a dump (a full listing) of Pound's sessions after ssyncd has written to Pound. Pound
+ * drops its session events during a write, and the dump reveals the changes that ssyncd missed.
+ *
+ * <p>Dumps are kept rare, because frequent dumps under load have crashed Pound 2.8a.15, and a dump
+ * delays the next write. A burst of writes gets only one dump, and the interval between dumps grows
+ * while the writes continue. Thread-safe.
  */
 final class CatchUpDumpScheduler {
   /** A burst of writes counts as finished after this time without a write. */

@@ -14,8 +14,9 @@ import org.jspecify.annotations.Nullable;
 /** Queues the sessions that Pound has lost for the next write, and counts them. Thread-safe. */
 final class LostPoundSessionTracker {
   /**
-   * A standby rewrites sessions to its Pound early once Pound has lost this many. Otherwise they
-   * would have to be written during a failover, which should finish within one second.
+   * The number of replicated sessions that a standby's Pound may lose before ssyncd writes them
+   * back ahead of schedule. A larger backlog would have to be written during a failover, which
+   * should finish within one second.
    */
   private static final int FAILOVER_DELAY_THRESHOLD = 2_000;
 
@@ -24,9 +25,9 @@ final class LostPoundSessionTracker {
   private final AtomicInteger count = new AtomicInteger();
 
   /**
-   * The replicated state, which is used to check whether a session that Pound dropped has expired
-   * and so need not be written again. Only followers make that check, so this field is null unless
-   * the last write to Pound was a follower's background write.
+   * The replicated state, or null unless the last write to Pound was a follower's background write.
+   * A follower uses it to check whether a session that Pound deleted has also expired in the
+   * cluster. Such a session need not be written again.
    */
   private volatile @Nullable TableView standbyTable;
 
@@ -36,8 +37,8 @@ final class LostPoundSessionTracker {
   }
 
   /**
-   * Resets the count of sessions that Pound has lost, because the coming write restores them. Call
-   * this method just before the write takes the pending sessions from their queue.
+   * Resets the count of sessions that Pound has lost, because the write that is starting will
+   * restore them. Call this method just before that write calls {@link DirtySessionKeys#drain}.
    */
   void onWriteStarting(WriteOrder order) {
     standbyTable = order.routine() ? order.table() : null;

@@ -17,11 +17,12 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adds examples of what a write to Pound would do to the report of a dry run.
+ * Fills the report of a dry run with examples of what a real write to Pound would do.
  *
  * @param table the farm's replicated sessions
  * @param farm the configuration that Pound loaded, or null if it is unknown
- * @param mirror Pound's sessions as of the dump {@code before}
+ * @param mirror ssyncd's local copy of the sessions that Pound has reported
+ * @param before the dump (full listing) of Pound's sessions on which the dry run is based
  */
 record PoundDryRunReporter(
     List<SessionRecord> table, @Nullable PoundFarm farm, Mirror mirror, Dump before) {

@@ -46,16 +46,17 @@ public final class PoundEndpoint implements Endpoint {
   private static final Logger log = LoggerFactory.getLogger(PoundEndpoint.class);
 
   /**
-   * How often the clock is checked for steps. Followers check too, because they may soon become
-   * leader.
+   * How often ssyncd checks whether the system clock has jumped forwards or backwards. Followers
+   * check too, because they may soon become leader.
    */
   private static final long CLOCK_CHECK_INTERVAL_MS = 1000;
 
   private static final long REFRESH_MS = 5_000;
 
   /**
-   * How often the leader polls Pound for disabled services and backends. If the leader fails before
-   * its next poll, a backend that was just enabled or disabled is not replicated.
+   * How often the leader polls Pound to learn which services and backends are disabled. If an
+   * operator enables or disables a backend and the leader fails before its next poll, the other
+   * members never learn of that change.
    */
   private static final long MAINTENANCE_POLL_MS = 2_000;
 
@@ -200,9 +201,9 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Deletes nothing and returns an empty map, because Pound has no command to delete sessions.
-   * Instead, re-reads Pound's sessions, so that a session is replicated again if its client
-   * returns.
+   * Handles an operator's {@code clear} command. Pound has no command to delete sessions, so this
+   * method deletes nothing and returns an empty map. It only re-reads Pound's sessions, so that a
+   * cleared session is replicated again if its client returns.
    */
   @Override
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes) {
@@ -211,9 +212,9 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Deletes nothing and returns 0, because Pound has no command to delete sessions. Instead, if a
-   * key belongs to this farm, re-reads Pound's sessions, so that a session is replicated again if
-   * its client returns.
+   * Handles an operator's {@code purge} command. Pound has no command to delete sessions, so this
+   * method deletes nothing and returns 0. If a key belongs to this farm, it re-reads Pound's
+   * sessions, so that a purged session is replicated again if its client returns.
    */
   @Override
   public int forget(Collection<SessionKey> keys) {
@@ -227,9 +228,10 @@ public final class PoundEndpoint implements Endpoint {
    * Re-reads all of Pound's sessions after an operator has deleted sessions from the replicated
    * state.
    *
-   * <p>Pound has no command to delete a session, so it still holds the deleted ones. When such a
-   * client returns, Pound reports only a new timestamp, and ssyncd throttles timestamp updates.
-   * Without the re-read, the client's session would not be replicated again.
+   * <p>Pound still holds the deleted sessions, because it has no command to delete them. When a
+   * client of such a session returns, Pound therefore reports a timestamp update instead of a new
+   * session. Without the re-read, ssyncd would skip that update, because it throttles timestamp
+   * updates, and the session would not be replicated again.
    */
   private void resyncAfterDeletion() {
     if (source.reporting()) {

@@ -34,23 +34,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes replicated sessions into a farm's Pound if they are missing or outdated there. A write
- * that an operator requests takes a dump of Pound's sessions, sends the differences, and verifies
- * them with a second dump. A write never takes more than two dumps, because dumps under load have
- * crashed Pound 2.8a.15. If configured, poundctl also verifies the write; see {@link
- * PoundWriteVerifier}.
+ * Writes replicated sessions into a farm's Pound if they are missing or outdated there.
  *
- * <p>Standby sync compares only changed sessions and usually needs no dump; see {@link
- * PoundSessionView}. A promotion does the same, and verifies in the background; see {@link
- * PromotionWriteVerifier}.
+ * <p>A write that an operator requests takes a dump (a full listing) of Pound's sessions, sends the
+ * differences, and verifies them with a second dump. A write never takes more than two dumps,
+ * because dumps under load have crashed Pound 2.8a.15. If configured, poundctl also verifies the
+ * write; see {@link PoundWriteVerifier}.
+ *
+ * <p>A follower's background write compares only the changed sessions and usually needs no dump;
+ * see {@link PoundSessionView}. A newly elected leader does the same, and verifies its write in the
+ * background; see {@link PromotionWriteVerifier}.
  *
  * <p>A session is sent only if the configuration that Pound loaded has its service and backend,
- * because an invalid service index crashes Pound. Pound cannot delete sessions, so those that are
- * not in the replicated state are counted as extra.
+ * because an invalid service index crashes Pound. Pound has no command to delete sessions, so
+ * sessions that only Pound has are kept and reported as {@code extra}.
  *
- * <p>While Pound processes a written session, it drops its clients' session events. Every write
- * that may have overlapped with traffic is therefore followed by a dump. {@link
- * CatchUpDumpScheduler} requests that dump if the write itself did not.
+ * <p>While Pound stores a written session, it does not report the sessions that clients create or
+ * use. Every write that may have overlapped with client traffic is therefore followed by a dump.
+ * {@link CatchUpDumpScheduler} requests that dump if the write itself did not.
  */
 public final class PoundSink implements SessionSink {
   private static final Logger log = LoggerFactory.getLogger(PoundSink.class);
@@ -94,18 +95,20 @@ public final class PoundSink implements SessionSink {
   private long extraSessionCount;
 
   /**
-   * Creates a sink that writes through the given connection.
+   * Creates a writer of replicated sessions that uses the given connection to Pound.
    *
-   * @param tool if present, poundctl verifies writes in addition to the dump
+   * @param tool the poundctl settings; if present, writes are verified with poundctl as well as
+   *     with a dump of Pound's sessions
    */
   public PoundSink(PoundLink link, Optional<PoundctlTool> tool) {
     this(link, tool, Optional.empty());
   }
 
   /**
-   * Creates a sink that writes through the given connection.
+   * Creates a writer of replicated sessions that uses the given connection to Pound.
    *
-   * @param tool if present, poundctl verifies writes in addition to the dump
+   * @param tool the poundctl settings; if present, writes are verified with poundctl as well as
+   *     with a dump of Pound's sessions
    * @param maintenance tracks the services and backends that are disabled in the leader's Pound
    */
   PoundSink(PoundLink link, Optional<PoundctlTool> tool, Optional<MaintenanceLink> maintenance) {
@@ -235,8 +238,9 @@ public final class PoundSink implements SessionSink {
     if (order.dryRun()) {
       planWrite(order, null, farm, description, tally, before);
     } else {
-      // Note the current clock offset before writing. If this write is the rewrite of sessions that
-      // follows a step of the system clock, the offset is recorded once the write succeeds.
+      // After the system clock jumps, the sessions must be written to Pound again. Read the clock
+      // offset before the write starts. If this write is such a rewrite and it succeeds, that
+      // offset becomes the baseline for detecting the next jump.
       long clockErrorMs = link.timestampConverter().clockOffsetMs();
       boolean afterClockStep = link.timestampConverter().needsSessionRewriteAfterClockStep();
       boolean incremental = (order.routine() || order.promotion()) && !link.isUnwritten();
@@ -374,9 +378,9 @@ public final class PoundSink implements SessionSink {
    * is therefore reused for a dry run, a new leader's write, a follower's background write, or
    * while Pound serves clients.
    *
-   * <p>After an interrupted write, Pound sends no session events until the next dump. A follower
-   * needs those events to tell whether Pound serves clients. In that case the follower requests a
-   * dump and skips its write.
+   * <p>After an interrupted write, Pound sends no session events until the next dump. Without those
+   * events, a follower cannot tell whether Pound serves clients. The follower therefore requests a
+   * dump to restart the events, and skips the current write.
    */
   private Dump getOrRequestDump(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {

@@ -37,11 +37,12 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
    * @param records all of the farm's replicated sessions, or only those that may have changed
    * @param poundSessions Pound's current sessions
    * @param farm the configuration that Pound loaded, or null if it is unknown
-   * @param description the reason to report if {@code farm} is null
+   * @param description explains why Pound's configuration is unknown; reported if {@code farm} is
+   *     null
    * @param refreshes the maximum number of sessions to rewrite only because Pound's copy has a
    *     slightly older timestamp
    * @param refused receives the keys of sessions that cannot be written yet
-   * @param tally counts the unchanged and refused sessions
+   * @param tally the write report, which counts the unchanged and refused sessions
    */
   static PoundWritePlan compute(
       Iterable<SessionRecord> records,

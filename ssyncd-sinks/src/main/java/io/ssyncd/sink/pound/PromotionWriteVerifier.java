@@ -19,13 +19,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Verifies the sessions that a newly elected leader wrote to Pound. The verification requests a
- * session dump in the background, so that clients do not wait. The dump has two further uses: it
- * confirms that Pound sends session events, and it reveals the sessions that clients changed during
- * the write.
+ * Verifies in the background that Pound holds the sessions that a newly elected leader wrote to it,
+ * so that clients do not wait for the check. The check uses a dump (a full listing) of Pound's
+ * sessions. That dump also confirms that Pound sends session events, and reveals the sessions that
+ * clients changed during the write.
  *
- * <p>A missing session raises a warning. It is not rewritten until the next write, because Pound
- * may already serve clients.
+ * <p>A missing session raises a warning. The session is not rewritten before the next write,
+ * because Pound may already be serving clients.
  */
 final class PromotionWriteVerifier {
   private static final Logger log = LoggerFactory.getLogger(PromotionWriteVerifier.class);

@@ -24,12 +24,15 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds replicated sessions that this host's Pound would refuse because of its pound.cfg.
+ * Finds replicated sessions that this host's Pound would refuse because of its pound.cfg. There are
+ * two cases:
  *
- * <p>A refused session is always reported if its backend exists on this host. If this host lacks
- * the backend or service, the session is reported only if the leader still has that backend. The
- * leader is assumed to have the backend if its pound.cfg differs, or if it has just replicated a
- * session for that backend.
+ * <ul>
+ *   <li>The session's backend exists on this host. The session is always reported.
+ *   <li>This host lacks the session's backend or service. The session is reported only if the
+ *       leader may still use that backend: the leader's pound.cfg differs from this host's, or the
+ *       leader has recently replicated a session for the backend.
+ * </ul>
  *
  * <p>Each new session is checked when its log entry is applied. A full scan runs only after a
  * relevant change or while a problem exists, so a healthy farm costs almost nothing.
@@ -42,9 +45,9 @@ final class UnmappableSessionDetector {
   private static final Duration BACKEND_IN_USE_PERIOD = Duration.ofMinutes(1);
 
   /**
-   * The maximum number of tracked backends that occur in replicated sessions but not in this host's
-   * pound.cfg. The limit bounds memory use. Sessions of further missing backends make this member
-   * not ready only if its pound.cfg differs from the leader's.
+   * The maximum size of {@link #usedNanos}, which bounds its memory use. Beyond this limit, this
+   * class cannot tell that the leader still uses a backend that this host lacks. Sessions of such a
+   * backend then make this member not ready only if its pound.cfg differs from the leader's.
    */
   private static final int MAX_BACKENDS = 4096;
 
@@ -102,8 +105,11 @@ final class UnmappableSessionDetector {
   }
 
   /**
-   * Schedules a scan if this host's Pound would refuse one of the newly replicated sessions. An
-   * empty list means that any session may have changed, and always schedules a scan.
+   * Schedules a scan of all replicated sessions if this host's Pound would refuse one of the
+   * sessions that were just replicated.
+   *
+   * @param mutations the changes that were just applied; an empty list means that any session may
+   *     have changed, and always schedules a scan
    */
   void onMutationsApplied(List<Mutation> mutations) {
     PoundFarm farm = link.farm().running();
@@ -143,9 +149,10 @@ final class UnmappableSessionDetector {
    * Returns whether this host's Pound would accept the replicated sessions, as of the last scan.
    * May be called from any thread.
    *
-   * <p>A session whose backend is missing from the local pound.cfg can make a follower not ready,
-   * but never the leader. The scan stores one result for each role. Otherwise a newly elected
-   * leader would still report the problem that it had as a follower, and give up leadership.
+   * <p>A session whose backend is missing from the local pound.cfg counts as a problem only on a
+   * follower. Each scan therefore computes one result for a follower and one for a leader, and this
+   * method picks by the current role. With a single result, a newly elected leader would still
+   * report its problem from before the election, and give up leadership.
    */
   Readiness readiness() {
     return leadersDigest.isPresent() ? asFollower : asLeader;

@@ -1,29 +1,43 @@
 /**
- * Writes replicated sessions into the local Pound. A write compares the replicated state with a
- * dump of Pound's sessions, sends the missing or outdated sessions that the farm's configuration
- * allows, and verifies them with a second dump. Start with {@link
+ * Writes replicated sessions into the local Pound. Start with {@link
  * io.ssyncd.sink.pound.PoundEndpoint}, which shares one connection between reading and writing.
  *
- * <p>Standby sync compares only the sessions that log entries changed or that Pound dropped, up to
- * 65,536; beyond that it compares all sessions. A written session counts as present until a dump
- * shows otherwise. At most 32 KB are in flight, so that a promotion does not wait for them. One
- * write refreshes at most 100 sessions (1,000 in a promotion) whose time moved by less than a
- * quarter of the TTL, because refreshes would otherwise keep Pound busy.
+ * <p>A write compares the replicated state with a dump (a full listing) of Pound's sessions. It
+ * sends the missing or outdated sessions that the farm's configuration allows, and verifies them
+ * with a second dump.
  *
- * <p>A Pound counts as having traffic while the host holds the VIP and for 5 s after a client
- * event. If the VIP holder is unknown, it also counts for 5 s after the member was leader. Such a
- * Pound gets a pause as long as each write. With {@code http.adopt = never}, standby sync does not
- * write to it.
+ * <p>A follower writes continuously in the background (standby sync):
  *
- * <p>A rejected session is reported by a salted hash, because its key may be a password. A listing
- * from {@code poundctl} supplements the verifying dump but cannot replace it, because only a dump
- * makes Pound resume its session events.
+ * <ul>
+ *   <li>It compares only the sessions that log entries changed or that Pound dropped. If there are
+ *       more than 65,536 of those, it compares all sessions.
+ *   <li>A written session counts as present in Pound until a dump shows otherwise.
+ *   <li>At most 32 KB of sessions are in flight, so that a member that becomes leader need not wait
+ *       for Pound to process them.
+ *   <li>One write updates at most 100 sessions whose timestamp advanced by less than a quarter of
+ *       the TTL, because such updates would otherwise keep Pound busy. The limit is 1,000 for a
+ *       newly elected leader.
+ * </ul>
  *
- * <p>A Pound that sends no session events is probed again after 5 s, with a backoff of up to a
- * minute. Each probe leaves a session that Pound's expiry sweep removes. An interrupted write is
- * followed by a dump, because client events may have been lost. If {@code poundctl} fails, the dump
- * alone verifies the write. An expired session is counted but is not a refusal, so it does not
- * cause exit code 65.
+ * <p>A Pound counts as serving clients while its host holds the VIP, and for 5 s after it reports a
+ * client's activity. If the VIP holder is unknown, it also counts as serving clients for 5 s after
+ * the member was leader. After writing to such a Pound, ssyncd pauses for as long as the write
+ * took. With {@code http.adopt = never}, standby sync does not write to such a Pound.
+ *
+ * <p>Verification and reporting follow these rules:
+ *
+ * <ul>
+ *   <li>{@code poundctl} can verify a write in addition to the dump. It cannot replace the dump,
+ *       because only a dump makes Pound resume sending session events. If {@code poundctl} fails,
+ *       the dump alone verifies the write.
+ *   <li>An interrupted write is followed by a dump, because session events may have been lost.
+ *   <li>Reports identify a rejected session by a salted hash, because its key may be a password.
+ *   <li>Reports count expired sessions, but those do not cause exit code 65 as rejected sessions
+ *       do.
+ * </ul>
+ *
+ * <p>If a Pound sends no session events, ssyncd probes it again after 5 s, with a backoff of up to
+ * a minute. Each probe leaves one session in Pound, which Pound removes when it expires.
  *
  * <p>A session whose service was removed from {@code pound.cfg} stays replicated for at least a
  * day.

@@ -30,9 +30,9 @@ public final class ReadinessPoller implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /**
-   * Detects pauses of the whole process, so that a pause does not make a running readiness check
-   * time out. {@link #latestResult} is normally called more often than this interval. If two calls
-   * are further apart, the excess is not counted as running time of the check.
+   * The longest normal gap between two calls of {@link #latestResult}. A longer gap means that the
+   * whole process was paused. The extra time does not count towards the {@link #TIMEOUT} of a
+   * running check, so that a pause does not make the member not ready.
    */
   private static final long MAX_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 

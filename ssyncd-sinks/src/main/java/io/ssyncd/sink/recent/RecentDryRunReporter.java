@@ -5,7 +5,9 @@ import io.ssyncd.source.recent.JiffiesMoment;
 import io.ssyncd.source.recent.RecentRow;
 import org.jspecify.annotations.Nullable;
 
-/** Adds examples of what a write to an xt_recent table would do to the report of a dry run. */
+/**
+ * Fills the report of a dry run with examples of what a real write to an xt_recent table would do.
+ */
 final class RecentDryRunReporter {
   private RecentDryRunReporter() {}
 

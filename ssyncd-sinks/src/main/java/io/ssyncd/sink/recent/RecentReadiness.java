@@ -46,11 +46,13 @@ final class RecentReadiness implements ReadinessPoller.Check {
   private static final long MIN_EVICTION_LAG_MS = 1_500;
 
   /**
-   * A replicated entry that does not fit into this host's xt_recent table. It is watched to find
-   * out whether the leader evicts it too.
+   * A replicated entry that does not fit into this host's xt_recent table. The readiness check
+   * later looks the entry up again. If it has left the replicated state, the leader's table had no
+   * space for it either.
    *
-   * @param keptByLeader true if the entry was still replicated after a waiting period, which shows
-   *     that the leader's table is larger than this host's
+   * @param sinceNanos when the wait before that lookup began
+   * @param keptByLeader whether the previously watched entry was still replicated after its wait,
+   *     which shows that the leader's table is larger than this host's
    */
   private record EntryBeyondCapacity(SessionRecord entry, long sinceNanos, boolean keptByLeader) {}
 
@@ -150,10 +152,10 @@ final class RecentReadiness implements ReadinessPoller.Check {
   /**
    * Returns whether this host's xt_recent table is too small for the replicated entries.
    *
-   * <p>The replicated entries may briefly outnumber the table's capacity even if the leader's table
-   * is no larger. The leader replicates new entries before its next scan notices the evicted ones.
-   * The table therefore counts as too small only if the excess persists. The waiting period is one
-   * millisecond per entry of capacity, and at least 1.5 s.
+   * <p>A brief excess is normal even if the leader's table has the same size. When the leader's
+   * table is full, a new entry is replicated before the leader notices the entry that its kernel
+   * evicted. The table therefore counts as too small only if the excess lasts 1 ms for each entry
+   * that the table can hold, and at least 1.5 s.
    */
   private boolean isTooSmall(String name, int capacity, TableView table) {
     Scope scope = Scope.table(name);

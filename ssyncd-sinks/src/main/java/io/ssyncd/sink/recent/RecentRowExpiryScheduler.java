@@ -29,19 +29,20 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Removes expired rows that ssyncd wrote to xt_recent tables, on kernels that cannot restore
- * timestamps. Such a kernel stamps a row with the time of the write, so the iptables rules would
- * match the row for too long.
+ * timestamps. Such a kernel gives a row the time of the write, so the iptables rules would match
+ * the row for too long.
  *
- * <p>If the table's policy sets a lifetime, a row is removed within half a second after its
- * original expiry, and never earlier. Removal is slower if reading the tables would otherwise take
- * more than 10% of the time. A row stays if a packet refreshed it or its replicated entry is newer.
- * A packet that arrives between the check and the removal does not save the row.
+ * <p>Rows are removed only if {@code recent.policies} sets a lifetime for the table. A row is
+ * removed within half a second after its replicated entry expires, and never earlier. The delay is
+ * longer if reading the tables would otherwise take more than 10% of the time. A row stays if a
+ * packet has refreshed it or its replicated entry is newer. If a packet arrives just between the
+ * check and the removal, the row is still removed.
  *
- * <p>There is no queue of removals. They are derived from the cached rows that this member wrote;
- * see {@link KernelTable#stampedUntil}. A second write therefore does not postpone a removal,
- * destroying a table cancels its removals, and leadership does not matter. Rows written before a
- * daemon restart are tracked again once a write finds them, at the latest when this member becomes
- * leader. Thread-safe.
+ * <p>This class keeps no queue. Each sweep finds the expired rows in the cache of rows that this
+ * member wrote; see {@link KernelTable#stampedUntil}. Writing a row again therefore does not
+ * postpone its removal, destroying a table cancels its removals, and a leader change has no effect.
+ * Rows written before a daemon restart are tracked again once a write finds them, at the latest
+ * when this member becomes leader. Thread-safe.
  */
 final class RecentRowExpiryScheduler implements AutoCloseable {
   /**
@@ -89,8 +90,9 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
   }
 
   /**
-   * Schedules the removal of a row that was written without its original timestamps. The caller
-   * must hold the table's lock.
+   * Remembers a row that the kernel stored with the current time instead of the entry's original
+   * timestamps, so that the row can be removed when the entry expires. The caller must hold the
+   * table's lock.
    */
   void trackWrittenRow(KernelTable table, RecentRow row, RecentEntry entry) {
     boolean limited = configuredEntryLifetime(table).isPresent();

@@ -30,15 +30,20 @@ import java.util.stream.Collectors;
 
 /**
  * Writes missing and outdated entries into this host's xt_recent tables, oldest first, and verifies
- * them. A write never flushes a table. Rows that are not in the replicated state normally stay and
- * are counted as extra; {@link RecentWritePlan} decides the exceptions.
+ * them. A write never flushes a table. Kernel rows without a replicated entry normally stay and are
+ * reported as {@code extra}; {@link RecentWritePlan} decides the exceptions.
  *
- * <p>With the patched kernel module's restore command, the kernel keeps all of an entry's data. The
- * stock module can only record that an address was seen now, and every write report mentions this
- * limit. An entry is then written as one hit, unless the table's policy replays its hits. If the
- * policy sets a lifetime, expired entries are refused, and the others are removed when they expire;
- * see {@link RecentRowExpiryScheduler}. If a client is in several tables of one farm, only the most
- * recent entry is written.
+ * <p>With ssyncd's patched kernel module, the kernel keeps all of an entry's data. The unpatched
+ * module can only record that an address was seen now, and every write report mentions this limit.
+ * With the unpatched module, these rules apply:
+ *
+ * <ul>
+ *   <li>An entry is written as one hit (packet), unless {@code recent.policies} says to repeat all
+ *       of its hits.
+ *   <li>If {@code recent.policies} sets a lifetime, expired entries are refused, and the others are
+ *       removed when they expire; see {@link RecentRowExpiryScheduler}.
+ *   <li>If a client is in several tables of one farm, only the most recent entry is written.
+ * </ul>
  */
 public final class RecentSink implements SessionSink, AutoCloseable {
   private final KernelTables tables;
@@ -212,8 +217,9 @@ public final class RecentSink implements SessionSink, AutoCloseable {
         .filter(scope -> scope.kind() == Kind.RECENT)
         .forEach(scope -> names.add(scope.name()));
     if (order.routine() || order.mayTargetBeServingClients()) {
-      // Include the farm's other tables. A client that moved may still have a row in its old
-      // backend's table, which could match first.
+      // Also write the farm's other tables, of which there is one per backend. A client that
+      // changed its backend may still have a row in the old backend's table, and iptables could
+      // match that row first.
       Set<String> farms =
           names.stream()
               .flatMap(name -> RecentFarmClientIndex.farmKeyFromTableName(name).stream())

@@ -11,8 +11,10 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks whether the cause of an earlier xt_recent write warning still exists. A follower may not
- * write again for months, while operators clear tables and load rules. Thread-safe.
+ * Checks whether the cause of a warning from an earlier write to an xt_recent table still exists.
+ * The warning cannot simply stay until the next write, because a follower may not write for months.
+ * An operator may have fixed the cause long before, by clearing the table or loading rules.
+ * Thread-safe.
  */
 final class RecentWarningChecker {
   private final KernelTables tables;

@@ -191,9 +191,9 @@ final class RecentWriteExecutor {
   }
 
   /**
-   * Marks the leader's xt_recent table as the source of truth until the end of the Raft term. From
-   * then on, a row that disappears from the kernel table is also deleted from the replicated state.
-   * Does nothing after a follower's write.
+   * If the leader has just written this xt_recent table, starts replicating the table's deletions.
+   * Until the end of the Raft term, a row that disappears from the kernel table is then also
+   * deleted from the replicated state. Does nothing after a follower's write.
    */
   private void enableDeletionReplicationIfLeader(KernelTable table) {
     if (!order.routine() && !order.fence().equals(WriteOrder.Fence.NONE)) {

@@ -41,8 +41,8 @@ final class RecentWriteFormatDetector {
   }
 
   /**
-   * Returns the write format to use. The caller must hold the table's lock. A dry run never probes
-   * the kernel.
+   * Returns the command format that the loaded xt_recent module supports. Detection may write one
+   * entry as a test, but never does so in a dry run. The caller must hold the table's lock.
    */
   RecentWriteFormat detectFormat(
       KernelTable table,

@@ -66,8 +66,8 @@ final class RecentWritePlan {
   }
 
   /**
-   * Returns the up-to-date entries whose kernel rows were written by an earlier run of this daemon
-   * and are not cached yet.
+   * Returns the entries whose kernel rows are up to date, but were written before this daemon
+   * restarted. This process does not have those rows in its cache of written rows yet.
    */
   List<PlannedEntry> entriesWrittenBeforeRestart() {
     return adopted;
@@ -135,22 +135,23 @@ final class RecentWritePlan {
   }
 
   /**
-   * The inputs for planning a write.
+   * The inputs for planning a write to one xt_recent table.
    *
-   * @param writeFormat the write format that the kernel supports
-   * @param policy the table's policy
+   * @param writeFormat the command format that the kernel module supports
+   * @param policy the table's settings from {@code recent.policies}
    * @param newerInOtherTable tests whether another table of the farm has a newer entry for the
    *     client
    * @param own tests whether this daemon process wrote a row and the row has no later timestamp
-   * @param untouched like {@code own}, but also excludes a row that a packet hit within the same
-   *     tick
+   * @param untouched like {@code own}, but also false if a packet hit the row in the same kernel
+   *     tick as its last timestamp
    * @param known tests whether this daemon process has cached a row for an address
-   * @param authoritative whether a cached row that is missing from the kernel was deleted
-   *     deliberately
-   * @param droppedMs when an address was last deleted from the replicated state, in wall-clock
-   *     milliseconds; empty if unknown
-   * @param seenElsewhereMs when an address was last seen in another table of the farm
-   * @param moment converts jiffies; if null, only missing entries are written
+   * @param authoritative true on the leader, where a cached row that is missing from the kernel
+   *     counts as deleted on purpose
+   * @param droppedMs returns when an address was last deleted from the replicated state, in
+   *     wall-clock milliseconds; empty if unknown
+   * @param seenElsewhereMs returns when an address was last seen in another table of the farm
+   * @param moment converts between jiffies and wall-clock time; if null, only missing entries are
+   *     written
    * @param capacity the maximum number of rows in the table
    * @param nowMs the current wall-clock time in milliseconds
    */
@@ -315,9 +316,9 @@ final class RecentWritePlan {
     }
     long slack = moment.tickMs() + 1;
     long newer = moment.toWallMs(row.lastSeen()) - entry.lastSeenMs();
-    // A kernel row is normally newer than its replicated entry only because a packet refreshed it.
-    // If ssyncd wrote the row and no packet has touched it, the cause is instead an inaccurate
-    // conversion from wall-clock time to jiffies. Rewrite such a row.
+    // Rewrite a row whose timestamp is too new. A row is normally newer than its replicated entry
+    // because a packet refreshed it. But if ssyncd wrote the row and no packet has touched it, then
+    // ssyncd's conversion from wall-clock time to jiffies was inaccurate.
     boolean tooYoung =
         newer > slack
             && context.writeFormat() == RecentWriteFormat.RESTORE

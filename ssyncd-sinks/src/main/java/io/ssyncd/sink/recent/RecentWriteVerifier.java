@@ -57,8 +57,9 @@ final class RecentWriteVerifier {
   }
 
   /**
-   * Verifies a write that cannot preserve timestamps. The row must have timestamps newer than those
-   * it had before.
+   * Verifies a row that was written with the current time, because the kernel module cannot restore
+   * the original timestamps. The row must have gained a timestamp that is newer than those it had
+   * before the write.
    *
    * @param before the row before the write, or null if it did not exist
    * @param row the row after the write

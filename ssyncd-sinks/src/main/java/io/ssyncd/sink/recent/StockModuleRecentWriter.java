@@ -66,7 +66,11 @@ class StockModuleRecentWriter implements RecentEntryWriter {
     sendCommand('-', address);
   }
 
-  /** Returns how many {@code +addr} commands to send for an entry under the given policy. */
+  /**
+   * Returns how many {@code +addr} commands to send for an entry. Each command records one hit
+   * (packet). The policy {@code PRESENCE} sends one command. Otherwise one is sent for each hit
+   * that the kernel row lacks, and at least one.
+   */
   static int hitsToWrite(PlannedEntry planned, TablePolicy.Hits hits) {
     if (hits == TablePolicy.Hits.PRESENCE) {
       return 1;

@@ -10,12 +10,13 @@ final class FlowKeys {
   private FlowKeys() {}
 
   /**
-   * Returns the keys under which a map may have stored the connection. The key's first address
-   * field is assumed to be the connection's source, and a second one its destination. A port may
-   * belong to either side, so both are tried.
+   * Returns the keys under which an nftables map may have stored the connection. The first address
+   * field of a key is taken to be the source address, and a second one the destination address. A
+   * port field may hold either the source or the destination port, so a key is returned for each.
    *
-   * @return an empty set if the key cannot be derived from a connection, or uses the other address
-   *     family
+   * @param type the map's key type
+   * @return an empty set if such a key cannot be built from a connection, or is for the other IP
+   *     version
    */
   static Set<Bytes> candidateKeys(FieldTypes type, Flow flow) {
     Set<Bytes> keys = new LinkedHashSet<>();

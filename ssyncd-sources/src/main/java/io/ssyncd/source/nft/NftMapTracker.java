@@ -28,10 +28,10 @@ import java.util.concurrent.TimeUnit;
  */
 final class NftMapTracker {
   /**
-   * For this many scans after the first one, an element that appears for the first time is checked
-   * for being an outdated copy of a deleted or newer record. The check is needed because the
-   * kernel's first listing may have omitted the element. An element that appears after these scans
-   * is assumed to be new.
+   * The number of scans, after a map's first scan, that look for outdated leftovers. The kernel's
+   * first listing may omit elements, so an element that appears later is not necessarily new. It
+   * may be a leftover whose replicated record has since been deleted or updated. After these scans,
+   * every element that appears is assumed to be new.
    */
   static final int STALE_CHECK_SCANS = 10;
 
@@ -80,9 +80,9 @@ final class NftMapTracker {
   private long firstScanEndMs;
 
   /**
-   * The number of remaining scans in which an element that appears for the first time is checked
-   * for being an outdated copy of a deleted or newer record. Such an element is not necessarily
-   * new, because the kernel's first listing of the map may have omitted it.
+   * How many of the {@link #STALE_CHECK_SCANS} scans remain. During these scans, an element that
+   * appears for the first time is not replicated if it is an outdated leftover; see {@link
+   * #wasStaleAtFirstScan}.
    */
   private int staleCheckScansLeft;
 
@@ -283,9 +283,9 @@ final class NftMapTracker {
       return false;
     }
     OpaqueRecord record = local.toRecord();
-    // If the cluster deleted the element's record after the map's first scan, then the element in
-    // the kernel was added again later, for example from a saved copy of the map. Such an element
-    // is not an outdated leftover and must be replicated.
+    // The element is not an outdated leftover if the cluster deleted its record only after the
+    // map's first scan. It must have been added to the kernel again since then, for example from a
+    // saved copy of the map, so it must be replicated.
     if (reporter.isDeleting(record.key())
         || reporter.table().droppedAtMs(record.key()).orElse(Long.MIN_VALUE) > firstScanEndMs) {
       return false;
@@ -351,8 +351,9 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns the current time for record timestamps. This is the wall-clock time with all backward
-   * clock steps cancelled out.
+   * Returns the current time for record timestamps: the wall-clock time, plus the total amount by
+   * which the system clock has been set back. Setting the clock back therefore does not make this
+   * time go backwards.
    */
   long nowIgnoringBackwardClockStepsMs() {
     return clock.millis() + clock.behindMillis();
@@ -375,19 +376,19 @@ final class NftMapTracker {
   }
 
   /**
-   * Handles elements that have disappeared from the kernel's map: removes them from the cache and
-   * submits their deletion for replication. Skips each element that the current scan has found with
-   * an expiry time. The caller must first have looked up the keys in the kernel.
+   * Replicates the deletion of elements that have disappeared from the kernel's map, and removes
+   * them from the cache. The caller must first have looked up the keys in the kernel. A key is
+   * skipped if the current scan or that lookup found its element with an expiry time.
    *
-   * @return whether any deletion was submitted
+   * @return whether any deletion was submitted for replication
    */
   synchronized boolean removeElementsNotSeenInThisScan(List<Bytes> keys) {
     boolean reported = false;
     for (Bytes key : keys) {
       int index = known.find(key);
       if (index >= 0 && !known.hasFlag(index, SEEN)) {
-        // Report the deletion, unless the cluster holds a newer version of the element. This kernel
-        // never had that version, so the element's absence here says nothing about it.
+        // Replicate the deletion, unless the local element was outdated. The cluster may then hold
+        // a newer version that this kernel never had, and that version must not be deleted.
         reported |= !known.hasFlag(index, OUTDATED) && reporter.delete(toRecordKey(key));
         known.remove(index);
       }
@@ -406,8 +407,9 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns whether ssyncd has already seen the element in this kernel, so that a missing element
-   * counts as deleted on purpose. That is true in either of two cases:
+   * Returns whether ssyncd has seen this element in the local kernel. If it has, and the element is
+   * now missing, then the element was deleted on purpose and must not be restored. The result is
+   * true in either of two cases:
    *
    * <ul>
    *   <li>The last scan or lookup found the element in the kernel, and the cluster had no newer

@@ -14,10 +14,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Replicates a new client as soon as conntrack reports its first connection, by looking up the
- * client's possible map keys. The lookups use a separate socket, so they never wait for a listing.
- * Known clients, and clients that arrive while the CPU budget is exhausted, are left to the next
- * scan.
+ * Replicates a new client's nftables element without waiting for the next scan of the maps. When
+ * conntrack reports a new connection, this class looks up the keys under which a map may have
+ * stored the client. The lookups use their own netlink socket, so they never wait for a scan.
+ * Clients that are already known, or that arrive while the lookups have used up their CPU limit,
+ * are left to the next scan.
  */
 final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable {
   /** The nftables lookups for new clients may use at most 1/10 of one CPU on average. */
@@ -40,8 +41,10 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
   private long lastNanos = System.nanoTime();
 
   /**
+   * Creates a detector for the maps in {@code registry}.
+   *
    * @param requestScan called when all maps should be scanned soon
-   * @param flows the counter of reported connections
+   * @param flows incremented for each new connection that conntrack reports
    */
   NftNewClientDetector(
       NftMapRegistry registry,

@@ -34,8 +34,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class NftSource implements SessionSource {
   /**
-   * Identifies the nftables maps to the replication layer, which handles all maps together as one
-   * group.
+   * The feed (the unit whose replication is started and stopped as a whole) that covers all
+   * nftables maps.
    */
   public static final Feed FEED = new Feed(Kind.NFT, Feed.ALL_TABLES);
 
@@ -119,8 +119,9 @@ public final class NftSource implements SessionSource {
   }
 
   /**
-   * Starts polling on a standby, to detect elements that clients create there. This mode uses
-   * separate counters and warnings, because the source's status describes only the leader's work.
+   * Starts polling the nftables maps on a standby, to detect elements that clients create there.
+   * The counters and warnings of this polling are kept out of this source's status, which describes
+   * only the polling done as leader.
    */
   @Override
   public synchronized void startReportingChangesOnFollower(StandbyIntake intake, long sinceMs) {

@@ -45,9 +45,9 @@ final class NftStandbyChangeFilter {
   }
 
   /**
-   * Resolves a conflict between a client's element in the local kernel and the client's replicated
-   * record. The replicated record wins if it has not expired and this host created the local
-   * element only recently. Otherwise the local element wins. See {@link
+   * Chooses a client's backend when the element in the local kernel and the replicated record name
+   * different backends. The replicated record wins if it has not expired and the local element was
+   * created only recently. Otherwise the local element wins. See {@link
    * io.ssyncd.node.SessionSource#resolveBackendConflict}.
    */
   SessionRecord chooseLocalOrReplicatedRecord(SessionRecord local, SessionRecord replicated) {
@@ -56,9 +56,9 @@ final class NftStandbyChangeFilter {
     if (!live || !created.wasCreatedRecently(local.key(), local.usedMs())) {
       return local;
     }
-    // Advance the replicated record's timestamp past the local element's, by more than the margin
-    // within which two times count as equal. The next write to the kernel then replaces the local
-    // element.
+    // Make the replicated record newer than the local element, so that the next write to the kernel
+    // replaces the local element. The difference must exceed EXPIRY_TOLERANCE_MS, or the two times
+    // would count as equal.
     return replicated.later(
         local.usedMs() - replicated.usedMs() + NftMapTracker.EXPIRY_TOLERANCE_MS + 1);
   }

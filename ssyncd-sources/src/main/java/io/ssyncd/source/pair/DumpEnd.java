@@ -10,8 +10,9 @@ import java.time.Duration;
  * ended when a frame arrives that cannot be part of a dump, or when nothing arrives for {@link
  * #QUIET}.
  *
- * <p>No end is detected within {@link #QUIET} after the request. The master checks for requests
- * only every 0.6 s, and keeps sending live changes until then.
+ * <p>The dump never counts as ended during the first {@link #QUIET} after it was requested. The
+ * master may take 0.6 s to notice the request, and the live changes that it sends meanwhile would
+ * look like the end of the dump.
  *
  * <p>Not thread-safe.
  *
@@ -25,7 +26,7 @@ public final class DumpEnd {
   public enum How {
     /** The dump has not ended yet. */
     NOT_YET,
-    /** No frame arrived during the quiet period. */
+    /** The dump counts as ended because no frame arrived for {@link DumpEnd#QUIET}. */
     QUIET,
     /**
      * The dump ended because the legacy master sent a live change, which cannot be part of a dump.

@@ -8,10 +8,12 @@ import io.ssyncd.session.SessionRecord;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts the sessions of the legacy master (the C++ ssyncd), which identify services by their
- * position in pound.cfg, to the stable IDs (labels) that the cluster uses. The conversion uses this
- * host's pound.cfg. A session keeps its positions if it was stored before all members supported
- * labels, or if the local file has no matching service.
+ * Converts the keys of sessions that are imported from the legacy master (the C++ ssyncd). The
+ * master identifies a service by its position in pound.cfg, whereas the cluster uses stable IDs
+ * (labels). The conversion uses this host's pound.cfg.
+ *
+ * <p>A key is left unconverted if that file has no matching service, or if the session was stored
+ * before all members supported stable IDs.
  */
 final class ImportKeyMapper {
   private final Intake intake;

@@ -29,7 +29,8 @@ public record ImportOptions(
   public static final int USUAL_JIFFIES_PER_SECOND = 250;
 
   /**
-   * Creates options that store sessions under the pound.cfg positions that the legacy master sends.
+   * Creates options that leave session keys as the legacy master sends them. Services are then
+   * identified by their position in pound.cfg instead of by stable IDs.
    */
   public ImportOptions(
       int jiffiesPerSecond,

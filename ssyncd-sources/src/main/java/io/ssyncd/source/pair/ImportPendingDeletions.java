@@ -8,12 +8,14 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * Delays the deletions that the legacy master reports. Mass deletions often precede a failover:
- * Pound deletes the sessions of unreachable backends, and the legacy {@code write recent} command
- * flushes the kernel table. A pending deletion is discarded if the record reappears, the master
- * disconnects, or its whole service or table was emptied.
+ * Delays the deletions that the legacy master (the C++ ssyncd) reports, because a mass deletion
+ * often comes just before a failover, when the records are still needed. For example, Pound deletes
+ * the sessions of unreachable backends, and the legacy {@code write recent} command flushes the
+ * kernel table.
  *
- * <p>Deletions beyond the capacity are never applied. Not thread-safe.
+ * <p>A pending deletion is discarded if the record reappears, the master disconnects, or the
+ * record's whole service or table was emptied. If {@code capacity} deletions are already pending,
+ * further ones are ignored. Not thread-safe.
  */
 final class ImportPendingDeletions {
   private final int capacity;

@@ -69,14 +69,16 @@ public record ImportReport(
       SortedMap<String, Long> refused) {}
 
   /**
-   * The estimates of the legacy master's clocks.
+   * What the import has learned about the legacy master's jiffies counter and wall clock.
    *
    * @param jiffiesPerSecond the configured or default tick rate
    * @param measured the tick rate measured from live updates; empty until known
-   * @param anchored whether a live xt_recent update has arrived; if so, ages are accurate to 2 s,
-   *     and otherwise they are too small by the age of the newest entry
-   * @param sessionLagMs the smallest lag of a live session's timestamp behind this host's clock;
-   *     negative if the master's clock is ahead, and empty before the first live update
+   * @param anchored whether a live xt_recent update has arrived. If so, the ages of imported
+   *     entries are accurate to 2 s. If not, the newest entry is assumed to have just been seen, so
+   *     all entries look too young.
+   * @param sessionLagMs this host's time minus the timestamp of a live session update, as the
+   *     minimum over all updates; negative if the master's clock is ahead, and empty before the
+   *     first live update
    */
   public record Time(
       int jiffiesPerSecond, OptionalInt measured, boolean anchored, OptionalLong sessionLagMs) {}

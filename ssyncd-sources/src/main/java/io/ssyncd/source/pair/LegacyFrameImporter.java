@@ -174,8 +174,8 @@ final class LegacyFrameImporter {
   }
 
   /**
-   * Includes a record in the import statistics although its frame was skipped because it changed
-   * nothing. Does nothing unless the record was imported earlier or already exists in the cluster.
+   * Counts a record as imported even though its frame was skipped because it changed nothing. This
+   * applies only if the record was imported earlier or already exists in the cluster.
    */
   private void trackKeyOfSkippedFrame(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicatedRecord(key) != null) {

@@ -5,13 +5,17 @@ import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts the legacy master's jiffies to wall-clock time. The protocol transmits neither the
- * counter's current value nor its rate.
+ * Converts the legacy master's jiffies (kernel ticks) to wall-clock time. The protocol transmits
+ * neither the counter's current value nor its rate, so this class estimates when the counter was
+ * zero.
  *
- * <p>Every timestamp predates its arrival, so each one gives an upper bound for the time at which
- * the counter was zero. The lowest bound is used. With live updates, the error is the master's
- * reporting delay (0.6 to 1.5 s measured). Before the first live update, the error is the age of
- * the newest entry. Ages are only ever underestimated, so no entry expires early.
+ * <p>A timestamp is always in the past when it arrives. Its arrival time, minus the duration of its
+ * ticks, is therefore the latest time at which the counter can have been zero. The earliest of
+ * these times is the estimate.
+ *
+ * <p>With live updates, the error is the master's reporting delay (0.6 to 1.5 s measured). Before
+ * the first live update, the error is the age of the newest entry. The error only makes entries
+ * look younger, so no entry expires early.
  *
  * <p>A timestamp from the future would make all other entries look too old. Timestamps beyond any
  * plausible uptime, or too far ahead of the live updates, are therefore rejected. If live updates
@@ -26,7 +30,10 @@ final class LegacyJiffiesConverter {
    */
   static final long MIN_MEASUREMENT_MS = 30_000;
 
-  /** A 64-bit kernel's jiffies counter reaches this value five minutes after boot. */
+  /**
+   * The approximate value of a 64-bit kernel's jiffies counter at boot. The counter does not start
+   * at zero, but five minutes below this value.
+   */
   private static final long INITIAL_JIFFIES = 1L << 32;
 
   /** An upper bound for any plausible uptime: 30 years. */
@@ -72,8 +79,8 @@ final class LegacyJiffiesConverter {
 
   /**
    * Estimates the wall-clock time at which the legacy master's jiffies counter was zero. Each
-   * received timestamp gives an upper bound for that time, and the lowest bound is kept. The newest
-   * timestamp is kept as well.
+   * received timestamp shows the latest time at which that can have been, and {@code zeroMs} keeps
+   * the earliest of those times. {@code newest} is the highest jiffies value received.
    */
   private static final class JiffiesZeroTimeEstimate {
     long zeroMs = Long.MAX_VALUE;
@@ -99,8 +106,9 @@ final class LegacyJiffiesConverter {
 
   /**
    * Returns a short reason code if a jiffies timestamp from the legacy master is implausible, or
-   * null otherwise. A timestamp is implausible if it exceeds any realistic uptime, or if it has
-   * advanced more than the time since the last live update allows.
+   * null otherwise. A timestamp is implausible if it exceeds any realistic uptime. It is also
+   * implausible if it is further ahead of the last live update than the counter can have advanced
+   * since then.
    *
    * <p>The time since that update is measured with both the wall clock and the monotonic clock. The
    * larger result is used, because one clock may have been paused or set.
@@ -155,8 +163,9 @@ final class LegacyJiffiesConverter {
   }
 
   /**
-   * Resets the estimate and returns true if the legacy master has rebooted, which shows as a dump
-   * whose newest timestamp is lower than an earlier one. Call only after a dump is complete.
+   * Returns whether the legacy master has rebooted, and if so, restarts the estimate of its jiffies
+   * counter. A reboot resets the counter, so the newest timestamp of the current connection is then
+   * lower than that of an earlier connection. Call only after the master's dump is complete.
    */
   boolean resetIfLegacyMasterRebooted() {
     if (connectionEstimate.newest == Long.MIN_VALUE

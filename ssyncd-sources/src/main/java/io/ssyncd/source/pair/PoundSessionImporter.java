@@ -144,8 +144,9 @@ final class PoundSessionImporter {
   private static final int MAX_CACHED_FARMS = 1024;
 
   /**
-   * Returns the smallest observed lag of a live session's timestamp behind this host's clock, or
-   * empty before the first live update.
+   * Estimates how far the legacy master's clock is behind this host's, in milliseconds. The result
+   * is the smallest difference between the arrival time of a live session update and its timestamp.
+   * Empty before the first live update.
    */
   OptionalLong minLiveUpdateLagBehindLocalClockMs() {
     return lagMs == Long.MAX_VALUE ? OptionalLong.empty() : OptionalLong.of(lagMs);

@@ -186,8 +186,9 @@ public final class PollSchedule {
   }
 
   /**
-   * Returns the minimum interval between unscheduled scans, which an event triggers by suggesting
-   * that a table has changed. The interval limits those scans to {@link #HINT_SHARE} of one CPU.
+   * Returns the minimum interval between early scans, which run ahead of schedule when an event
+   * suggests that a table has changed. At this interval, early scans use at most {@link
+   * #HINT_SHARE} of one CPU.
    */
   private long minEarlyScanIntervalNanos() {
     double all = 0;
@@ -235,8 +236,8 @@ public final class PollSchedule {
   }
 
   /**
-   * Returns a table's scan interval, stretched so that one table uses at most half of the CPU
-   * budget and all tables together stay within it.
+   * Returns a table's scan interval. The interval is lengthened if the table's scans would use more
+   * than half of the CPU budget, or if the scans of all tables together would exceed the budget.
    */
   private long scanIntervalNanos(TableScanState timing) {
     double share = 0;
@@ -271,8 +272,8 @@ public final class PollSchedule {
     boolean hinted;
 
     /**
-     * The earliest time at which a change notification may again trigger a scan of this table ahead
-     * of its schedule.
+     * The earliest time for this table's next early scan. An early scan runs ahead of schedule when
+     * an event suggests that the table has changed.
      */
     long nextHintAllowedNanos;
 

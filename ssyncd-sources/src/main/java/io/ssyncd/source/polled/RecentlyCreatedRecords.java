@@ -19,15 +19,17 @@ import java.util.Objects;
  */
 public final class RecentlyCreatedRecords {
   /**
-   * How long a client must keep using a newly assigned backend before that backend replaces the one
-   * in the replicated record. During a failover, the VIP can pass briefly through another balancer.
-   * This time is long enough to ignore that balancer's assignments.
+   * How long a client must keep using the backend that this host assigned before that backend
+   * replaces the one in the replicated record. During a failover, a balancer may hold the VIP for
+   * only a moment. This delay keeps the backends that it assigns in that moment from replacing the
+   * replicated ones.
    */
   static final Duration SETTLE_TIME = Duration.ofSeconds(10);
 
   /**
-   * How long a record's creation time stays valid without an update. After this time, a record with
-   * the same key counts as a new session of the client.
+   * How long {@link #onCreated} keeps a record's first creation time. If the record is created
+   * again at least this long after its last creation or deletion, it counts as a new session and
+   * gets a new creation time.
    */
   static final Duration EXPIRY = Duration.ofMinutes(10);
 
@@ -54,8 +56,9 @@ public final class RecentlyCreatedRecords {
   }
 
   /**
-   * Remembers that this host deleted a client's record on purpose. If this host then assigns the
-   * client a different backend, the new backend wins over the one in the replicated record.
+   * Remembers that a client's record was deleted on this host before it expired. If this host then
+   * assigns the client a different backend, that backend wins over the replicated one without
+   * waiting for {@link #SETTLE_TIME}.
    */
   public synchronized void onDeleted(SessionKey key, long atMs) {
     storeAndEvictOldestIfFull(key, new CreatedRecord(LONG_AGO, atMs));

@@ -90,8 +90,8 @@ public final class Reporter {
   }
 
   /**
-   * Submits the deletion of a record for replication, except on a standby. Returns false if this
-   * reporter has been stopped.
+   * Submits the deletion of a record for replication. On a standby, the deletion is ignored.
+   * Returns false if this reporter has been stopped.
    */
   public synchronized boolean delete(SessionKey key) {
     if (isStandby()) {

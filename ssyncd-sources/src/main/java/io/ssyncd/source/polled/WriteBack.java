@@ -19,8 +19,10 @@ public final class WriteBack {
   private long lastNanos;
 
   /**
-   * Returns whether the replicated records may be written back to the kernel at {@code now} (in
-   * nanoseconds). After a result of true, further requests are refused for {@link #PAUSE}.
+   * Returns whether the replicated records may be written back to the kernel now. Returns true at
+   * most once per {@link #PAUSE}.
+   *
+   * @param now the current time in nanoseconds
    */
   public synchronized boolean request(long now) {
     if (requested && now - lastNanos < PAUSE.toNanos()) {

@@ -69,9 +69,10 @@ final class DumpEndDetector {
   }
 
   /**
-   * How long to wait after Pound has read the dump request before sending the marker, a frame that
-   * Pound ignores and that reveals the end of the dump. The delay keeps Pound from reading both
-   * frames in one {@code recv} call, and is about 10,000 times as long as necessary.
+   * The delay between Pound reading the dump request and ssyncd sending the marker. The marker is a
+   * no-op frame that Pound reads only after it has sent the whole dump. Without the delay, Pound
+   * could read both frames in one {@code recv} call, and the dump would appear to be complete too
+   * early. The value includes a safety factor of about 10,000.
    */
   static final long MARKER_DELAY_NANOS = 5_000_000;
 
@@ -175,8 +176,9 @@ final class DumpEndDetector {
 
   private void startDrainingIfPoundReadEndMarker(DumpSocket socket) {
     OptionalInt unsent = socket.sendQueueBytes();
-    // Check for a hang-up after reading the queue size, because the kernel also empties the send
-    // queue when Pound dies.
+    // An empty send queue means that Pound has read the marker, or that Pound has died and the
+    // kernel discarded the queue. To rule out the latter, check for a hang-up after reading the
+    // queue size.
     if (unsent.isEmpty() || unsent.getAsInt() != 0 || socket.isPeerClosed()) {
       return;
     }

@@ -109,8 +109,8 @@ public record FarmConfig(
     static final Backend REDIRECT = new Backend(BackendKind.REDIRECT, "(UNKNOWN)", 0, false);
 
     /**
-     * Pound reports a Unix socket backend's address as the first byte of its {@code sockaddr_un},
-     * which is the address family 1.
+     * The address that Pound reports for every Unix socket backend. Instead of the path, Pound
+     * sends the first byte of the {@code sockaddr_un}, which is 1 ({@code AF_UNIX}).
      */
     private static final String SOCKET_FAMILY = "\u0001";
 

@@ -172,9 +172,8 @@ final class FarmConfigReader {
           backendIdentities.add(
               PoundServiceIdentity.backendIdentity(Backend.REDIRECT, line.normalized()));
         }
-        case "emergency" ->
-            parseBackend(
-                line); // An Emergency backend has no position, so it is not added to the list.
+        // Pound does not number Emergency backends, so this one is not added to the list.
+        case "emergency" -> parseBackend(line);
         case "session" -> {
           if (sessions.type() != SessionType.NONE) {
             throw line.syntaxError(

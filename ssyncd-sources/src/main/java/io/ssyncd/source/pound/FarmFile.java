@@ -78,7 +78,10 @@ public final class FarmFile {
             cacheDirectory.map(directory -> new FarmConfigCache(directory, farm)));
   }
 
-  /** Reads the file again. A problem becomes a warning, and is logged once. */
+  /**
+   * Reads pound.cfg again. If the file is unreadable or invalid, the error appears as a status
+   * warning and is logged once.
+   */
   public synchronized void refresh() {
     ConfigFileReadResult before = lastRead;
     ConfigFileReadResult now = readConfigFile(before.farm());
@@ -198,8 +201,8 @@ public final class FarmFile {
   }
 
   /**
-   * Returns a warning if sessions cannot be written because the connected Pound's running
-   * configuration is unknown.
+   * Returns a warning if ssyncd does not know which version of pound.cfg the connected Pound
+   * loaded. No sessions can be written to such a Pound.
    */
   public Optional<Warning> unprepared() {
     ConnectedPoundAndConfig now = connected;

@@ -12,10 +12,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Detects that another program has connected to a Unix socket. Linux updates the socket file's
- * access time on {@code connect}. With the default mount option {@code relatime}, that happens only
- * if the file changed since the last access, so the file is touched first. With {@code noatime},
- * nothing is detected.
+ * Detects that another program has connected to a Unix socket, by watching the socket file's access
+ * time. Linux updates that time on {@code connect}.
+ *
+ * <p>With the default mount option {@code relatime}, Linux does so only if the file has changed
+ * since its last access. This class therefore touches the file when it starts watching. With {@code
+ * noatime}, connections cannot be detected.
  */
 final class ForeignConnectionDetector {
   private static final Logger log = LoggerFactory.getLogger(ForeignConnectionDetector.class);

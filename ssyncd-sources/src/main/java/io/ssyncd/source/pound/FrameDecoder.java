@@ -61,7 +61,10 @@ public final class FrameDecoder {
   }
 
   /**
-   * Creates a decoder for a Pound whose configured farm name includes surrounding blanks or quotes.
+   * Creates a decoder for a new connection to the farm's socket.
+   *
+   * @param nameInPound the farm name as it appears in Pound's frames, including any surrounding
+   *     blanks or quotes from pound.cfg
    */
   FrameDecoder(String farm, String nameInPound) {
     this.farm = Scope.farm(farm).name();

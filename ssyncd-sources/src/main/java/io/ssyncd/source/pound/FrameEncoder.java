@@ -31,7 +31,10 @@ public final class FrameEncoder {
    */
   public static final int MAX_KEY_BYTES = 254;
 
-  /** Pound 2.8a.15 compares IDs as signed numbers, and treats a larger ID as 0. */
+  /**
+   * The largest listener, service or backend index that can be sent. Pound 2.8a.15 compares these
+   * indexes as signed 32-bit numbers, and treats any index above this limit as 0.
+   */
   private static final long MAX_ID = Integer.MAX_VALUE;
 
   private FrameEncoder() {}

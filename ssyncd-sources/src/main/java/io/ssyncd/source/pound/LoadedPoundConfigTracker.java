@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Determines which version of pound.cfg a running Pound has loaded. Pound reads the file only at
- * startup, so the file may have changed since. This class uses the versions seen since the daemon
- * started, and a cached copy from earlier runs. Not thread-safe.
+ * startup, so the file may have changed since. This class considers the versions that ssyncd has
+ * read since it started, and the copy that ssyncd saved before its last restart. Not thread-safe.
  */
 final class LoadedPoundConfigTracker {
   /**
@@ -26,12 +26,11 @@ final class LoadedPoundConfigTracker {
   private static final long START_SLACK_MS = 100;
 
   /**
-   * The tolerance for deciding which version of pound.cfg a forked Pound worker uses. If the file
-   * changed at most this long after the worker's measured start time, the worker is assumed to use
-   * the changed file.
+   * The possible error in the measured start time of a forked Pound worker. If pound.cfg changed at
+   * most this long after that time, the worker is assumed to use the changed file.
    *
-   * <p>The value covers only the error in measuring that start time, because the parent (monitor)
-   * process reads pound.cfg before it forks the worker.
+   * <p>No larger tolerance is needed, because the parent (monitor) process reads pound.cfg before
+   * it forks the worker.
    */
   private static final long FORK_SLACK_MS = 12;
 
@@ -126,8 +125,9 @@ final class LoadedPoundConfigTracker {
   }
 
   /**
-   * Prefers the live configuration file over the cached copy when both are equal, so that messages
-   * show the real path.
+   * Returns a version read from pound.cfg itself that is equivalent to the cached copy, or the
+   * cached copy if there is none. Messages then show the path of pound.cfg instead of the path of
+   * the cache file.
    */
   private PoundFarm preferEquivalentLiveConfig(PoundFarm cachedConfig) {
     return versions.stream()

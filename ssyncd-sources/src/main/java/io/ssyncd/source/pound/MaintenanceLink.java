@@ -35,14 +35,14 @@ public final class MaintenanceLink {
   private volatile @Nullable AppliedOverrides applied;
 
   /**
-   * The services and backends that operators have manually disabled or enabled (overrides), as last
-   * applied to or read from the given Pound process.
+   * The services and backends that operators have manually disabled or enabled in one Pound
+   * process. ssyncd either applied this list to the process or read it from the process.
    */
   private record AppliedOverrides(@Nullable PeerProcess process, Bytes encodedOverrides) {}
 
   /**
-   * Creates the replicator of manually disabled or enabled services and backends for one farm.
-   * Loads their saved list from disk, if there is one.
+   * Creates an instance that replicates which of a farm's services and backends operators have
+   * disabled or enabled. Loads the last saved list of these changes, if there is one.
    *
    * @param stateDirectory a private directory in which the list is saved
    */
@@ -118,9 +118,9 @@ public final class MaintenanceLink {
     AppliedOverrides last = applied;
     if (known().isPresent()
         && (last == null || !Objects.equals(last.process(), link.lastConnectedPoundProcess()))) {
-      // The saved list of disabled and enabled services and backends has not been applied to this
-      // Pound process yet. Apply the list instead of polling Pound, because the poll result would
-      // replace the saved list.
+      // This Pound process has not received the saved list of disabled and enabled services and
+      // backends yet. Apply the list first, because reading Pound's state now would overwrite the
+      // saved list.
       List<String> unused = bringAbout(farm);
       return;
     }

@@ -16,9 +16,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A local copy of the sessions that one Pound process has reported since the first connection to
- * it. If a session is missing from Pound's dump, the session is deleted from the cluster only if it
- * was in this copy.
+ * A local copy of the sessions that one Pound process has reported to ssyncd. ssyncd compares this
+ * copy with each dump of Pound's sessions to detect deletions. A session that Pound never reported
+ * is not deleted from the cluster just because a dump lacks it.
  *
  * <p>The socket reader thread adds sessions, and any thread may read. The lock is held for one
  * session at a time. Sessions beyond {@link #bound()} are counted and ignored.

@@ -73,8 +73,9 @@ public final class Mirrored {
   }
 
   /**
-   * Returns the session as it was before Pound's latest event, or null. This value is not stored,
-   * so it is available only while a listener handles that event.
+   * Returns the version of the session that Pound's latest event replaced, or null. The {@link
+   * Mirror} does not store that version, so it is available only while a {@link PoundLinkListener}
+   * handles the event.
    */
   @Nullable HttpSession versionBeforeLastEvent() {
     return previous;

@@ -101,9 +101,9 @@ public record PeerProcess(long pid, long startTicks) {
   }
 
   /**
-   * Returns the process that read this Pound's configuration: the oldest ancestor with the same
-   * name and command line, or this process itself. Workers, including restarted ones, inherit the
-   * configuration from that monitor process.
+   * Returns Pound's monitor (parent) process, which read pound.cfg and passes that configuration to
+   * every worker that it forks. The monitor is this process's oldest ancestor with the same name
+   * and command line. If there is no such ancestor, this process itself is returned.
    *
    * @return empty if this process has exited
    */
@@ -114,8 +114,9 @@ public record PeerProcess(long pid, long startTicks) {
   }
 
   /**
-   * Returns the chain of forked processes from Pound's monitor down to this process, or an empty
-   * list if this process has exited.
+   * Returns this process and its ancestors that have the same name and command line, oldest first.
+   * The first element is normally Pound's monitor (parent) process. Returns an empty list if this
+   * process has exited.
    */
   private List<ProcStatEntry> forkAncestry() {
     Deque<ProcStatEntry> line = new ArrayDeque<>();

@@ -54,7 +54,10 @@ final class PoundConfigDigest {
         + (backend.disabled() ? " disabled" : "");
   }
 
-  /** Records that the service that was just added belongs to no listener. */
+  /**
+   * Marks the most recently added service as global, which means that pound.cfg declares it outside
+   * any listener.
+   */
   void markLastAddedServiceAsGlobal() {
     services.addAll(pendingServices);
     pendingServices.clear();

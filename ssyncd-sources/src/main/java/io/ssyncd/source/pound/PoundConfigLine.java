@@ -96,8 +96,8 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
   }
 
   /**
-   * Returns whether the argument is 1. Accepts any other argument, because other Pound releases may
-   * use a different syntax.
+   * Returns whether the argument is 1. Any other argument gives false instead of a syntax error,
+   * because other Pound releases may use a different syntax.
    */
   boolean isArgumentEqualToOne() {
     return argumentText().equals("1");

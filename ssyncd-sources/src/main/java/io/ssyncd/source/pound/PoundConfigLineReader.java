@@ -275,8 +275,8 @@ final class PoundConfigLineReader {
   }
 
   /**
-   * Includes the ctime of every symbolic link in the path, because changing a link can replace the
-   * configuration.
+   * Counts the ctime of each symbolic link in the path as a change time of the configuration,
+   * because repointing a link can switch to a different file.
    */
   private void recordSymlinkTimes(Path path, int linksFollowed) throws IOException {
     for (Path part = path; part != null; part = part.getParent()) {

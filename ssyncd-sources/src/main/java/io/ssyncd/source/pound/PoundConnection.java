@@ -28,7 +28,10 @@ public final class PoundConnection {
    */
   public static final int MAX_SEND = 32_000;
 
-  /** The size of the read buffer, which covers the kernel's default socket buffer. */
+  /**
+   * The size of the read buffer. It is large enough to empty a kernel socket buffer of the default
+   * size in one read.
+   */
   static final int READ_BYTES = 1 << 18;
 
   private static final int IDLE_WAIT_MS = 100;

@@ -51,9 +51,9 @@ final class PoundDeletionPolicy {
   }
 
   /**
-   * Returns whether forward clock steps may have made Pound expire the session early. Pound reports
-   * that like any other deletion. Such a session stays in the cluster until {@link
-   * PoundExpirySweep} removes it.
+   * Returns whether Pound may have expired the session early because the wall clock stepped
+   * forward. Pound's deletion event does not give the reason. Such a deletion is not replicated, so
+   * the cluster keeps the session until {@link PoundExpirySweep} removes it.
    */
   private boolean mayHaveExpiredEarlyDueToClockStep(
       HttpKey key, @Nullable HttpSession lastReportedSession, HostClock clock) {

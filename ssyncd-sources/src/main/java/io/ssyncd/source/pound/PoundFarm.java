@@ -214,8 +214,8 @@ public final class PoundFarm {
     FarmLabels.ServiceWithStableIds service =
         stickyServiceLabels.findServiceByPosition(
             reported.key().listener(), reported.key().service());
-    // Pound reports an Emergency backend as backend 0 with a different address. Such sessions are
-    // not replicated.
+    // Sessions on an Emergency backend are not replicated. They fail this check, because Pound
+    // reports them with backend index 0 but with an address that does not match backend 0.
     if (service == null || config.explainWhySessionDoesNotFitConfig(reported).isPresent()) {
       return Optional.empty();
     }
@@ -315,9 +315,9 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns why the session cannot be written to Pound, or null if it can. If the session matches
-   * no service or backend and has been idle for longer than the farm's longest TTL, the reason is
-   * that it has expired.
+   * Returns why the session cannot be written to Pound, or null if it can. A session that matches
+   * no service or backend is reported as expired once it has been idle for longer than the farm's
+   * longest TTL.
    */
   public @Nullable Reason refusal(HttpSession session, long nowMs) {
     Place place = place(session);

@@ -25,8 +25,8 @@ final class PoundFrameSender {
   private volatile long progressNanos = System.nanoTime();
 
   /**
-   * When the last ping was sent. If this value equals {@link #progressNanos}, the time of the last
-   * successful send, then no data has been sent since that ping. Guarded by {@link #sendLock}.
+   * When the last ping was sent. This value equals {@link #progressNanos} as long as nothing else
+   * has been sent since. Guarded by {@link #sendLock}.
    */
   private long pingNanos = progressNanos - 1;
 
@@ -51,7 +51,10 @@ final class PoundFrameSender {
     return open;
   }
 
-  /** Returns whether a send timed out and Pound has not been seen to read anything since. */
+  /**
+   * Returns whether Pound appears to have stopped reading. That is the case from a send timeout
+   * until ssyncd sees Pound read again.
+   */
   boolean isStalled() {
     return stalled;
   }
@@ -157,8 +160,8 @@ final class PoundFrameSender {
     sendLock.lockInterruptibly();
     try {
       OptionalInt unsent = open ? queue.sendQueueBytes() : OptionalInt.empty();
-      // Check for a hang-up after reading the queue size, because the queue is also empty once
-      // Pound has exited.
+      // The send queue is also empty if Pound has exited without reading it. To rule that out,
+      // check for a hang-up after reading the queue size.
       if (!open || (queue.awaitReadable(0) & SocketQueue.HUNG_UP) != 0) {
         throw new IOException(config.socket() + ": the connection to Pound was closed");
       }

@@ -82,8 +82,8 @@ final class PoundGracefulClose {
     FrameEncoder.marker(config.farm(), marker);
     marker.flip();
     if (second.write(marker) == 0) {
-      // The write timed out, so Pound is not reading from its socket. Such a Pound sends no events
-      // either, so there is nothing to drain from the connection that is being closed.
+      // The write timed out, so Pound has stopped reading. It then sends no events either, so the
+      // first connection does not need to be drained.
       return;
     }
     long deadline = System.nanoTime() + config.closeTimeout().toNanos();

@@ -361,8 +361,8 @@ public final class PoundLink implements AutoCloseable {
       int consecutiveFailures =
           eventStreamCheck.recordFailureAndReturnConsecutiveCount(process, System.nanoTime());
       if (consecutiveFailures
-          // Log the warning only for the first two failed checks of Pound's session events. The
-          // check repeats indefinitely, so further warnings would flood the log.
+          // The check for session events repeats indefinitely, so log only its first two
+          // consecutive failures to avoid flooding the log.
           <= 2) {
         log.warn(
             "Farm {}: Pound (pid {}) sends no session events, so its sessions are not replicated."
@@ -371,8 +371,9 @@ public final class PoundLink implements AutoCloseable {
             process.pid(),
             consecutiveFailures == 1 ? "Reconnecting." : "Restart Pound's worker process.");
       }
-      // Force a reconnect (return false) only the first time that Pound is found to send no session
-      // events. Reconnecting helps if another program's connection stopped the events.
+      // After the first failed check, return false to force a reconnect. That restores the events
+      // if Pound stopped them because another program connected. After further failures, stay
+      // connected.
       return consecutiveFailures > 1;
     }
     if (dump.proves()) {
@@ -390,10 +391,10 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /**
-   * Removes the sessions that are missing from Pound's dump from the local copy of Pound's
-   * sessions. Does so only if Pound was shown to send session events during the dump. If the dump
-   * ended by a timeout, it may be incomplete, so a missing session is removed only if it has also
-   * expired.
+   * Removes each session that the dump did not contain from the {@link Mirror}, the local copy of
+   * Pound's sessions. Removes nothing unless the dump confirmed that Pound still sends session
+   * events. A dump that ended by a timeout may be incomplete, so in that case only expired sessions
+   * are removed.
    */
   private void removeSessionsAbsentFromDump(Dump dump) {
     List<Mirrored> absent = List.of();

@@ -85,7 +85,10 @@ public record PoundLinkConfig(
 
     private static final int MAX_DOUBLINGS = 20;
 
-    /** Returns a new sequence of delays in whole milliseconds, none longer than {@code most}. */
+    /**
+     * Creates a {@link Backoff} whose delays start at {@code least} and never exceed {@code most}.
+     * Both limits are rounded down to whole milliseconds.
+     */
     Backoff newBackoff() {
       long maxMillis = Math.min(least.toMillis() << MAX_DOUBLINGS, most.toMillis());
       return new Backoff(

@@ -141,8 +141,9 @@ final class PoundPendingDeletions {
   }
 
   /**
-   * Returns the backends of the service's recently deleted sessions. The set is cleared when the
-   * service has no more deletions waiting to be submitted for replication.
+   * Returns the positions of the backends whose sessions Pound recently deleted from the given
+   * service. The set is cleared once none of the service's deletions is waiting to be submitted for
+   * replication.
    */
   Set<Long> backendsOfDeletedSessions(Mirror.ServiceId service) {
     return backends.getOrDefault(service, Set.of());
@@ -177,7 +178,7 @@ final class PoundPendingDeletions {
     return due;
   }
 
-  /** Records that the deletion was submitted to the ingest queue. */
+  /** Records that the session's deletion was submitted for replication. */
   void markDeletionSubmitted(HttpKey key) {
     PendingDeletion entry = pending.get(key);
     if (entry != null && !entry.reported) {

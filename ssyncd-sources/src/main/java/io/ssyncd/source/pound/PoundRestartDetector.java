@@ -4,8 +4,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Detects a restart of Pound, by remembering the Pound process to which ssyncd wrote the replicated
- * sessions. A restarted Pound has lost those sessions, so its state must not be replicated. Not
- * thread-safe.
+ * sessions. A restarted Pound has lost those sessions, and that loss must not be replicated to the
+ * cluster. Not thread-safe.
  */
 final class PoundRestartDetector {
   private @Nullable PeerProcess bound;
@@ -21,9 +21,9 @@ final class PoundRestartDetector {
    */
   void rememberExpectedPoundProcess(
       @Nullable PeerProcess connectedProcess, @Nullable PeerProcess lastWrittenProcess) {
-    // Normally, expect the Pound process to which ssyncd wrote the replicated sessions. If the
-    // connected process was already detected as a restarted Pound, expect that process instead.
-    // Otherwise, a failed write to that process would make the same restart be detected again.
+    // Normally, expect the Pound process to which ssyncd last wrote the replicated sessions. But if
+    // a restart was already reported for the connected process, expect that process, even if
+    // writing to it failed. This avoids reporting the same restart twice.
     boolean alreadyReported =
         connectedProcess != null && connectedProcess.equals(reportedAsReplacement);
     bound = lastWrittenProcess == null || alreadyReported ? connectedProcess : lastWrittenProcess;

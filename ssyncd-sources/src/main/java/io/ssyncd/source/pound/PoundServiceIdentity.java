@@ -36,9 +36,9 @@ record PoundServiceIdentity(
    * A string that identifies a service, and whose hash can serve as the service's stable ID
    * (label).
    *
-   * @param yieldsToUnnamedService true if the string consists of the request matching rules, such
-   *     as URL patterns, of a service that has a name. If an unnamed service has the same rules,
-   *     the unnamed service gets this stable ID.
+   * @param yieldsToUnnamedService true if the string describes a named service by its request
+   *     matching rules, such as URL patterns. If an unnamed service has the same rules, the stable
+   *     ID refers to the unnamed service instead.
    */
   record StableIdCandidate(String text, boolean yieldsToUnnamedService) {
     static StableIdCandidate ofNormalPrecedence(String text) {

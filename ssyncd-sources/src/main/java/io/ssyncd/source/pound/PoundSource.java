@@ -41,15 +41,16 @@ public final class PoundSource implements SessionSource {
   private final RecentlyCreatedRecords created = new RecentlyCreatedRecords();
 
   /**
-   * Publishes session changes while this member is a standby. After a promotion to leader, this
-   * publisher keeps handling events until {@link #publisher} has started, so that no event is lost.
+   * Publishes session changes while this member is a standby. When the member becomes leader, this
+   * object keeps handling events until the leader's {@link #publisher} has started, so that no
+   * event is lost.
    */
   private @Nullable StandbySessionPublisher standby;
 
   /**
-   * Prevents one step of the wall clock from triggering two rewrites of all sessions to Pound.
-   * Holds the wall clock's offset from cluster time when the last rewrite was requested, or empty
-   * if no rewrite is needed. Only the worker thread uses this field.
+   * The wall clock's offset from cluster time when a clock step last triggered a rewrite of all
+   * sessions to Pound, or empty if no rewrite is needed. Remembering the offset keeps the same step
+   * from triggering a second rewrite. Only the worker thread uses this field.
    */
   private OptionalLong rewriteRequestedAtError = OptionalLong.empty();
 
@@ -130,9 +131,9 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Updates whether a standby's sessions are replicated with stable IDs or with pound.cfg
-   * positions. Runs on the worker thread, because the socket reader thread must not query the
-   * cluster's state.
+   * Chooses again whether the sessions that this standby publishes identify their service by a
+   * stable ID or by its position in pound.cfg. Runs on the worker thread, because the socket reader
+   * thread must not query the cluster's state.
    */
   private void refreshStandbyKeyScheme() {
     StandbySessionPublisher current;
@@ -209,12 +210,13 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Chooses how replicated sessions identify their service: by stable IDs (labels) or by positions
-   * in pound.cfg. Positions are used if some member does not support labels, or if Pound's loaded
-   * configuration is unknown.
+   * Chooses how replicated sessions identify their service: by a stable ID, or by its position in
+   * pound.cfg. Positions are used if some member does not support stable IDs, or if the
+   * configuration that Pound loaded is unknown.
    *
-   * <p>Positions are usually the same on all members. If a member's pound.cfg has a different
-   * order, that member detects the wrong backend address and rejects the session.
+   * <p>Positions are usually the same on all members. A member whose pound.cfg has a different
+   * order rejects the session, because the backend at that position does not have the session's
+   * address.
    */
   private PoundKeyScheme selectKeyScheme() {
     Intake to;
@@ -320,8 +322,8 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Submits the delayed session deletions that are due for replication, and stops tracking those
-   * that have been committed. The worker thread must call this method a few times per second.
+   * Submits delayed session deletions for replication once their delay has elapsed, and stops
+   * tracking committed deletions. The worker thread must call this method a few times per second.
    */
   public void tick() {
     requestSessionRewriteIfClockStepped();

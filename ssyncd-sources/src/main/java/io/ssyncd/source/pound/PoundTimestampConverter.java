@@ -12,8 +12,8 @@ import java.util.TreeSet;
  */
 public final class PoundTimestampConverter {
   /**
-   * The maximum number of remembered past differences between this host's wall clock and the clock
-   * that the members share. The smallest difference is evicted first.
+   * The maximum size of {@link #pastOffsetsMs}. When the set is full, the smallest offset is
+   * evicted.
    */
   private static final int MAX_PAST_OFFSETS = 8;
 
@@ -60,10 +60,10 @@ public final class PoundTimestampConverter {
   }
 
   /**
-   * Converts a session's timestamp from Pound's clock to cluster time, by subtracting the wall
-   * clock's current offset from cluster time. A result in the future shows that Pound recorded the
-   * timestamp before the wall clock stepped back. In that case, an offset from before the step is
-   * subtracted instead.
+   * Converts a session's last-access time from this host's wall clock, which Pound uses, to cluster
+   * time. Normally the current offset between the two clocks is subtracted. If the result would be
+   * in the future, Pound recorded the time before the wall clock was set back, so an earlier offset
+   * is used instead.
    */
   synchronized HttpSession toClusterTime(HttpSession session) {
     long error = clockOffsetMs();
@@ -73,8 +73,9 @@ public final class PoundTimestampConverter {
   }
 
   /**
-   * Caps a session's timestamp at the current time before replication. Pound may hold future
-   * timestamps from before this daemon started, and those would win every comparison.
+   * Replaces a last-access time in the future with the current time. Pound may hold such times from
+   * before this daemon started. If one were replicated, that version of the session would appear
+   * newer than later updates.
    */
   HttpSession capLastAccessAtCurrentTime(HttpSession session) {
     long aheadMs = session.lastAccessMs() - clock.clusterTimeMillis() / 1000 * 1000;
@@ -96,10 +97,9 @@ public final class PoundTimestampConverter {
   }
 
   /**
-   * Returns a copy of the session whose last-access time is earlier by the amount that the wall
-   * clock has stepped forward. The copy thus has the age that Pound, which uses the wall clock, now
-   * computes for the session. Returns the session unchanged if the step is small; see {@link
-   * #needsSessionRewriteAfterClockStep}.
+   * Returns a copy of the session that appears as old in cluster time as it does to Pound after a
+   * forward step of the wall clock. The copy's last-access time is moved back by the size of the
+   * step. Small steps are ignored; see {@link #needsSessionRewriteAfterClockStep}.
    */
   public HttpSession subtractClockJumpFromLastAccess(HttpSession session) {
     return shiftLastAccess(session, -forwardClockJumpMsOrZeroIfSmall());

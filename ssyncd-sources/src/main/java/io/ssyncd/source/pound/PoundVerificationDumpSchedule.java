@@ -12,16 +12,16 @@ import org.jspecify.annotations.Nullable;
  */
 final class PoundVerificationDumpSchedule {
   /**
-   * A standby routinely verifies its writes with a session dump only if Pound holds at most this
-   * many sessions. The limit exists because a failover must wait for a running dump. A dump of this
-   * size takes well under the acceptable delay of one second.
+   * The largest number of sessions in Pound for which a standby routinely requests a dump to verify
+   * its writes. A failover must wait for a running dump, and should be delayed by at most one
+   * second. A dump of this size takes much less.
    */
   private static final int MAX_SESSIONS_FOR_READ_BACK = 20_000;
 
   /**
-   * A standby checks the sessions that it wrote to Pound by requesting a dump of all sessions. It
-   * does so routinely only if Pound holds at most about this many times as many sessions as were
-   * written since the last dump. The dump then costs Pound far less time than the writes did.
+   * The approximate limit on (sessions in Pound) / (sessions written since the last dump). A
+   * standby routinely requests a dump to verify its writes only within this limit, where the dump
+   * costs Pound far less time than the writes did.
    */
   private static final int MAX_TOTAL_TO_SENT_RATIO = 4;
 

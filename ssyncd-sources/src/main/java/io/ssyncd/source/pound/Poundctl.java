@@ -52,9 +52,10 @@ public final class Poundctl {
   private final long maxOutputBytes;
 
   /**
-   * Creates a client for one Pound instance.
+   * Creates a client that runs poundctl against one Pound.
    *
-   * @param maxSessions determines the output size limit; a longer listing fails
+   * @param maxSessions the number of sessions from which the size limit for poundctl's output is
+   *     computed; a listing that exceeds the size limit fails
    */
   public Poundctl(PoundctlTool tool, int maxSessions) {
     this.tool = tool;

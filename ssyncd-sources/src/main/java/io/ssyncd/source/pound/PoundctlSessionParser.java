@@ -25,7 +25,7 @@ final class PoundctlSessionParser {
   }
 
   /**
-   * Parses the entire stream and passes each session to {@code to}.
+   * Parses poundctl's entire output and passes each session to {@code sessionConsumer}.
    *
    * @throws IOException if the input is not a session list, or is longer than {@code maxBytes}
    */

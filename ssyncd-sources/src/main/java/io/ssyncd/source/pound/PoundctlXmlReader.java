@@ -98,7 +98,7 @@ final class PoundctlXmlReader extends Reader {
   /**
    * Escapes an XML attribute value, which starts after {@code startDelimiter} and ends at the last
    * occurrence of {@code endDelimiter}. The last occurrence is used because a session key may
-   * itself contain the {@code endDelimiter} delimiter.
+   * itself contain that delimiter.
    */
   private static String escapeAttribute(String text, String startDelimiter, String endDelimiter) {
     int begin = text.indexOf(startDelimiter) + startDelimiter.length();

@@ -70,8 +70,8 @@ public final class SentSessions {
   }
 
   /**
-   * Returns whether this set of sessions written to Pound has reached its size limit. No more can
-   * then be added until a session dump from Pound confirms, and so removes, the existing ones.
+   * Returns whether this set has reached its size limit. A session dump from Pound frees space,
+   * because the sessions that Pound reports are removed from this set.
    */
   boolean isFull() {
     return size() >= sessions.bound();

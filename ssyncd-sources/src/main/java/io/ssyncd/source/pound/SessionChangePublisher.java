@@ -11,16 +11,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Publishes Pound's session changes to the ingest queue, one at a time. It tracks whether
- * publishing is allowed, throttles last-access updates and delays deletions. Not thread-safe;
- * guarded by the lock of {@link PoundSource}.
+ * Publishes Pound's session changes, which means that it adds them one at a time to the ingest
+ * queue that feeds the Raft log. This class also tracks whether publishing is allowed, throttles
+ * last-access updates and delays deletions. Not thread-safe; guarded by the lock of {@link
+ * PoundSource}.
  */
 final class SessionChangePublisher {
   private static final Logger log = LoggerFactory.getLogger(SessionChangePublisher.class);
 
   /** The publisher's lifecycle state. */
   enum State {
-    /** Ingest is stopped, and nothing is published. */
+    /** The {@link PoundSource} is stopped, so no session changes are published. */
     STOPPED,
     /** Publishing is paused until Pound has sent a dump of all its sessions. */
     WAITING,
@@ -28,7 +29,10 @@ final class SessionChangePublisher {
     REPORTING,
     /** The ingest queue was full. Nothing is published until it has space again. */
     OVERFLOWED,
-    /** Pound was restarted. Nothing is published until ingest is started again. */
+    /**
+     * Pound was restarted and has lost its sessions. No changes are published until the {@link
+     * PoundSource} is started again.
+     */
     REPLACED
   }
 
@@ -223,9 +227,9 @@ final class SessionChangePublisher {
     if (state != State.REPORTING) {
       return state == State.OVERFLOWED;
     }
-    // Defer a session that arrives during a dump and has no known replicated version, because the
-    // cluster may hold a newer one. All of Pound's sessions are compared with the replicated state
-    // after the dump.
+    // Pound is sending a dump, and no version of this session is known to have been replicated. Do
+    // not publish the session yet, because the cluster may hold a newer version. After the dump,
+    // all of Pound's sessions are compared with the replicated state.
     if (duringSessionDump && session.lastVersionSubmittedToCluster() == null) {
       return false;
     }
@@ -253,9 +257,8 @@ final class SessionChangePublisher {
     }
     long interval = config.thinning().intervalMs(link.farm().ttlMs(now.key()));
     // Throttle updates: publish only if the last-access time has advanced by at least the interval.
-    // A live event (as opposed to a session dump) is also published if its time has moved back by
-    // at least the interval. In that case, the last replicated time may have come from a clock that
-    // was ahead.
+    // Outside a dump, also publish if the time has moved back by at least the interval, because the
+    // replicated time may have come from a clock that was ahead.
     return moved >= interval || !duringSessionDump && moved <= -interval;
   }
 
@@ -319,9 +322,9 @@ final class SessionChangePublisher {
    * Moves a replicated session to a new key, by publishing it under the new key and deleting the
    * old key.
    *
-   * <p>Uncommitted changes of the session are respected. After a submitted update, the updated
-   * version is moved. After a submitted deletion, nothing is published under the new key. A
-   * deletion that has not been submitted yet is ignored.
+   * <p>If an update of the session was submitted but is not yet committed, the updated version is
+   * moved. If its deletion was submitted, only the old key is deleted. A deletion that is still
+   * being delayed does not prevent the move.
    *
    * @param sessionInLocalPound the same session, with the service and backend indexes of the local
    *     Pound

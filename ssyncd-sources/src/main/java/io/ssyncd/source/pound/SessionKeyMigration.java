@@ -15,8 +15,7 @@ final class SessionKeyMigration {
   @FunctionalInterface
   interface SessionMoveCallback {
     /**
-     * Replaces the replicated session {@code sessionWithOldKey}, which has an outdated key, with
-     * {@code to}, which has the current key.
+     * Replaces {@code sessionWithOldKey} with {@code sessionWithNewKey} in the replicated state.
      *
      * @param sessionInLocalPound the same session, with the service and backend indexes of the
      *     local Pound

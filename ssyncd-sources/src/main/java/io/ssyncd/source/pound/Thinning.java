@@ -18,8 +18,8 @@ import java.time.Duration;
  */
 public record Thinning(Duration least, int fraction, Duration unknownTtl) {
   /**
-   * The default interval is one twentieth of the TTL but at least 1 s, or 5 s if the TTL is
-   * unknown.
+   * The default throttling. A session's last-access time is replicated at most once per twentieth
+   * of its TTL, and at most once per second. If the TTL is unknown, the interval is 5 s.
    */
   public static final Thinning DEFAULT =
       new Thinning(Duration.ofSeconds(1), 20, Duration.ofSeconds(5));

@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class CachedRecentRow {
   /**
-   * The number of timestamps per xt_recent row, unless a module parameter or a rule sets another.
+   * The number of packet timestamps that the kernel keeps per xt_recent row by default. A module
+   * parameter or an iptables rule can change the number.
    */
   private static final int DEFAULT_RING_SIZE = 32;
 
@@ -36,9 +37,9 @@ final class CachedRecentRow {
   private long writtenUntil;
 
   /**
-   * Whether the kernel stamped this row with the time at which ssyncd wrote it, instead of the time
-   * of the client's last packet. If so, iptables rules keep matching the client after its entry
-   * should have expired.
+   * Whether the kernel recorded the time of ssyncd's write as this row's last packet time. Such a
+   * row looks newer than it is, so iptables rules keep matching the client after its entry should
+   * have expired.
    */
   private boolean hasWriteTimestamp;
 
@@ -67,8 +68,8 @@ final class CachedRecentRow {
   }
 
   /**
-   * Lets this row expire by its timestamp in the kernel. Until this call, ssyncd may remove the row
-   * earlier, when the replicated entry from which it wrote the row expires.
+   * Stops ssyncd from deleting this row when the replicated entry that it was restored from
+   * expires. From now on, the row's timestamp in the kernel determines its expiry.
    */
   void useKernelTimestampForExpiry() {
     hasWriteTimestamp = false;
@@ -108,9 +109,9 @@ final class CachedRecentRow {
   /**
    * Converts a changed kernel row to an entry for replication.
    *
-   * <p>The row may still contain timestamps from when ssyncd restored it, because the stock
-   * xt_recent module records the time of a write as a packet time. The result has the client's
-   * original packet times in their place.
+   * <p>When ssyncd restores a row, the unpatched xt_recent module records the time of the restore
+   * as if a packet had arrived then. This method replaces such timestamps with the client's
+   * original packet times.
    *
    * @param currentKernelRow the row as just read from the kernel
    */
@@ -141,7 +142,8 @@ final class CachedRecentRow {
   }
 
   /**
-   * Converts a row that this member did not write to a replicated entry with wall-clock timestamps.
+   * Converts a kernel row to an entry for replication, with wall-clock timestamps instead of
+   * jiffies. The row must not contain timestamps that ssyncd wrote.
    */
   static RecentEntry toWallClockEntry(String table, RecentRow row, JiffiesMoment moment) {
     long[] stamps = new long[row.stamps()];

@@ -101,8 +101,10 @@ public final class JiffiesClock {
   }
 
   /**
-   * Creates an uncalibrated clock that recalibrates when its readings have lagged for {@code
-   * maxLagDuration}.
+   * Creates an uncalibrated clock.
+   *
+   * @param maxLagDuration how long the jiffies counter may stay behind its predicted value before
+   *     the clock is recalibrated
    */
   JiffiesClock(List<JiffiesReader> readers, JiffiesWidth width, Duration maxLagDuration) {
     this.readers = List.copyOf(readers);

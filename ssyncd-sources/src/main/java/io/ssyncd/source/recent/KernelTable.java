@@ -36,8 +36,8 @@ public final class KernelTable {
   private TableFiles.@Nullable Sight handle;
 
   /**
-   * A check that passes only during the Raft term in which this member, as leader, last wrote the
-   * kernel table. Null if this member has never written the table as leader.
+   * Checks that this member is still in the Raft term in which it last wrote the kernel table as
+   * leader. Null if this member has never written the table as leader.
    */
   private WriteOrder.@Nullable Fence leaderFence;
 
@@ -149,9 +149,10 @@ public final class KernelTable {
   }
 
   /**
-   * Records that {@code entry} was written to the kernel, replacing any cached row.
+   * Records that {@code entry} was written to the kernel, and replaces any cached row for its
+   * address.
    *
-   * @param row the row as written, without hits that packets may have added since
+   * @param row the row as written, without timestamps that packets may have added since
    */
   public void written(RecentRow row, RecentEntry entry) {
     rows.put(row.address(), new CachedRecentRow(row, entry, row.lastSeen()));
@@ -171,9 +172,9 @@ public final class KernelTable {
   }
 
   /**
-   * Returns the replicated entries that ssyncd wrote to the kernel and that would expire too late
-   * there. The kernel gave their rows the time of the write instead of the time of the client's
-   * last packet. Entries whose rows a packet has since refreshed are omitted.
+   * Returns the restored entries whose kernel rows look newer than they are, because the kernel
+   * recorded the time of the restore as the last packet time. Such rows would expire too late.
+   * Entries whose rows a packet has since refreshed are omitted.
    *
    * @param untilMs a wall-clock time in milliseconds; entries whose client was last seen after this
    *     time are omitted
@@ -190,8 +191,8 @@ public final class KernelTable {
   }
 
   /**
-   * Associates the cached row of an entry that ssyncd has already written to the kernel with a
-   * newer replicated version of that entry. Nothing is written to the kernel.
+   * Records in the cache that an existing kernel row now represents a newer version of its
+   * replicated entry. Nothing is written to the kernel.
    *
    * @param entry the newer version
    */
@@ -203,12 +204,11 @@ public final class KernelTable {
   }
 
   /**
-   * Cancels ssyncd's own expiry of the row that it restored for this address. Called when a client
-   * packet has refreshed the row, or the row is gone.
+   * Stops ssyncd from deleting this address's row when the replicated entry that it was restored
+   * from expires. Called when a client packet has refreshed the row, or the row is gone.
    *
-   * <p>A row that ssyncd restored can look newer to the kernel than it is, because it carries the
-   * time of the write. Until this call, ssyncd therefore removes the row when the original
-   * replicated entry expires.
+   * <p>ssyncd otherwise deletes such a row itself, because the row carries the time of the restore
+   * and would expire too late in the kernel.
    */
   public void settled(RecentAddress address) {
     CachedRecentRow known = rows.get(address);

@@ -118,8 +118,8 @@ public final class KernelTables {
   }
 
   /**
-   * Sets the predicate that identifies the xt_recent tables that need not exist on this host,
-   * because the host stores their entries in another form, such as nftables maps.
+   * Sets which xt_recent tables this host stores in another form, such as nftables maps. Those
+   * tables need not exist in this host's kernel.
    *
    * @param what returns true for a table whose entries are stored in another form
    */

@@ -61,11 +61,11 @@ final class RecentChangeDetector {
   }
 
   /**
-   * Publishes the rows that are newer in the kernel than in the replicated state.
+   * Submits for replication each row that is newer in the kernel than in the replicated state.
    *
-   * @param isFirstScan whether this is the table's first scan since polling started. The first scan
-   *     also publishes the deletion of rows that have left the kernel since this member, as leader,
-   *     wrote the table.
+   * @param isFirstScan whether this is the table's first scan since polling started. If this member
+   *     has restored the table as leader, the first scan also replicates the deletion of rows that
+   *     have disappeared since that restore.
    * @return whether any change was found
    * @throws IOException if timestamps cannot be converted; the remaining rows are then not
    *     processed
@@ -110,8 +110,8 @@ final class RecentChangeDetector {
   }
 
   /**
-   * Returns whether the cluster deleted this entry after the client's last packet. Such an entry is
-   * a stale row in the local kernel, left from a time when another member was leader.
+   * Returns whether the cluster deleted this entry after the client's last packet. If so, the local
+   * kernel's row is a stale leftover from when another member was leader.
    */
   private boolean wasDeletedByClusterAfterLastPacket(RecentEntry entry)
       throws IOException, InterruptedException {
@@ -125,9 +125,9 @@ final class RecentChangeDetector {
 
   private boolean reconcileMissingRowsAtFirstScan(List<CachedRecentRow> missingRows) {
     if (table.isTruth()) {
-      // Restart each missing row's count of consecutive scans without it, so that its deletion is
-      // published again when the count reaches the threshold. A deletion that was published before
-      // polling restarted may never have been committed.
+      // Polling has restarted, and deletions submitted before the restart may never have been
+      // committed. Reset the missed-scan counters, so that those deletions are submitted again once
+      // enough scans have missed the rows.
       missingRows.forEach(gone -> gone.missedScans = 0);
       return publishDeletionsOfRowsMissingFromKernel(missingRows);
     }
@@ -160,9 +160,10 @@ final class RecentChangeDetector {
   }
 
   /**
-   * Publishes the rows that packets created or refreshed on a standby.
+   * On a standby, submits for replication the rows that client packets created or refreshed in the
+   * local kernel.
    *
-   * @return whether anything was published
+   * @return whether any row was submitted
    * @throws IOException if timestamps cannot be converted
    */
   boolean publishStandbyChanges() throws IOException, InterruptedException {

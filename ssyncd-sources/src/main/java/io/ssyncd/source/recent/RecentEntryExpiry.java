@@ -10,9 +10,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Deletes expired xt_recent entries from the replicated state, but only once they are absent from
- * the local kernel table. An expired entry is absent if it was removed on expiry, or was too old to
- * be written at all.
+ * Deletes expired xt_recent entries from the replicated state. An entry is deleted only if the
+ * local kernel table no longer holds it. The kernel table lacks an expired entry if ssyncd removed
+ * the entry on expiry, or never wrote it because it was too old.
  *
  * <p>Only existing tables with a configured entry lifetime are checked. Each poller has its own
  * instance; not thread-safe.

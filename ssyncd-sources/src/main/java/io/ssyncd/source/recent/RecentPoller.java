@@ -92,7 +92,10 @@ final class RecentPoller implements Runnable {
     wake.release();
   }
 
-  /** Publishes that an operator emptied the table. The caller must hold the table's lock. */
+  /**
+   * Deletes all of the table's entries from the replicated state, after an operator has emptied the
+   * kernel table. The caller must hold the table's lock.
+   */
   void onTableCleared(String table) {
     reporter.clear(Scope.table(table));
   }

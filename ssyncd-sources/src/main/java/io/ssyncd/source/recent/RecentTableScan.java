@@ -40,8 +40,8 @@ final class RecentTableScan implements RowHandler {
     maxHits = Math.max(maxHits, row.stamps());
     CachedRecentRow known = table.rows.get(row.address());
     if (known != null && known.missedScans >= RecentChangeDetector.MISSED_SCANS_BEFORE_DELETE) {
-      // This row was missing from earlier scans, so its deletion was published. It has now
-      // reappeared, so treat it as a new row.
+      // Earlier scans missed this row, so its deletion was already submitted for replication. The
+      // row has reappeared, so treat it as new.
       table.rows.remove(row.address());
       known = null;
     }

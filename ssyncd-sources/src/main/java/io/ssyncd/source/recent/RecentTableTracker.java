@@ -76,8 +76,8 @@ final class RecentTableTracker {
   }
 
   /**
-   * Returns whether an xt_recent table has appeared in the kernel since the previous call and needs
-   * its replicated entries restored. Clears that indication.
+   * Returns whether a new xt_recent table has appeared since the previous call, so that the
+   * replicated entries must be written to it. Resets the flag.
    */
   boolean consumeNewTableNeedsRestoreFlag() {
     boolean appeared = restoreNeeded;

@@ -14,8 +14,8 @@ import java.util.Optional;
  */
 public record TablePolicy(String tables, Optional<Duration> persistence, Hits hits) {
   /**
-   * The policy for tables without a configured one: the lifetime is unknown, and one hit is written
-   * per entry.
+   * The default policy, for tables that match no configured policy. The entry lifetime is unknown,
+   * and each entry is restored with one packet timestamp.
    */
   public static final TablePolicy NONE = new TablePolicy("*", Optional.empty(), Hits.PRESENCE);
 

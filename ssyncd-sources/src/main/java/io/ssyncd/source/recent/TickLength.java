@@ -12,7 +12,8 @@ final class TickLength {
   static final int[] HZ = {100, 250, 300, 1000};
 
   /**
-   * The minimum time between two readings. Over this time, 250 Hz and 300 Hz differ by 15 ticks.
+   * The minimum time between two readings of the jiffies counter. It is long enough to tell the
+   * closest tick rates apart: in this time, 250 Hz and 300 Hz differ by 15 ticks.
    */
   static final long MIN_SAMPLE_GAP_NANOS = 300_000_000;
 
@@ -23,10 +24,10 @@ final class TickLength {
   private static final double WRAP_SECONDS = 300;
 
   /**
-   * The tick length is not estimated from the uptime within this many seconds of the moment when
-   * the jiffies counter passes 2^32, five minutes after boot. The estimate divides the ticks since
-   * that moment by the seconds since that moment. The divisor can be wrong by 0.25 s, so it must
-   * not be small.
+   * No tick length is estimated while the uptime is within this many seconds of {@link
+   * #WRAP_SECONDS}. The estimate divides by the difference between the uptime and {@link
+   * #WRAP_SECONDS}. That difference can be off by 0.25 s, so a small difference would give an
+   * inaccurate result.
    */
   private static final double NEAR_WRAP_SECONDS = 30;
 

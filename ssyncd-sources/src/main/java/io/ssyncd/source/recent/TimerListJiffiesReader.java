@@ -39,8 +39,8 @@ final class TimerListJiffiesReader implements JiffiesReader {
   private @Nullable Long now;
 
   /**
-   * Whether the first CPU's section has started, which means that the kernel has already captured
-   * the jiffies value.
+   * Whether the parser has reached the first CPU's section of timer_list. By then, the kernel has
+   * already sampled the jiffies counter.
    */
   private boolean cpuSectionSeen;
 

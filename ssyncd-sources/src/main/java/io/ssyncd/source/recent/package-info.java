@@ -1,30 +1,31 @@
 /**
- * Ingests entries from the kernel's xt_recent tables. The package contains the table parser, the
- * jiffies clock, the poller, and the conntrack listener that signals new clients. Start with {@link
- * RecentSource}.
+ * Reads changes from the kernel's xt_recent tables for replication. The package contains the table
+ * parser, the poller, a clock that converts jiffies (kernel ticks) to wall-clock time, and a
+ * conntrack listener that signals new clients. Start with {@link RecentSource}.
  *
- * <p>Jiffies are compared raw to detect changes, because converting them to wall-clock time jitters
- * by one tick. If {@code recent.proc-dir} belongs to another network namespace, conntrack events
- * describe the wrong flows; this costs only extra polls within the CPU budget.
+ * <p><b>Change detection.</b> The poller compares timestamps in jiffies, because the conversion to
+ * wall-clock time can vary by one tick.
  *
- * <p>When {@code conntrack} reports a new flow, the daemon polls only the tables that take at most
- * 5 ms of CPU time to read. Larger tables keep their regular schedule, so a port scan cannot force
- * expensive reads. These early polls use at most 2% of a core, in addition to 6% for regular polls.
- * Dropped packets and packets of existing flows trigger no early poll, because {@code conntrack}
- * does not report them.
+ * <p><b>Early polls.</b> When conntrack reports a new flow, the daemon polls early, but only the
+ * tables that take at most 5 ms of CPU time to read. A port scan therefore cannot force expensive
+ * reads. Early polls use at most 2% of a core, in addition to 6% for regular polls. conntrack does
+ * not report dropped packets or packets of existing flows, so those trigger no early poll. If
+ * {@code recent.proc-dir} belongs to another network namespace, conntrack reports unrelated flows,
+ * which only causes needless early polls.
  *
- * <p>If {@code recent.policies} sets a lifetime, the daemon removes a written entry from the kernel
- * at its original expiry time. The leader deletes the entry from the replicated state 10 s after
- * that expiry time.
+ * <p><b>Expiry.</b> If {@code recent.policies} sets an entry lifetime, the daemon removes each
+ * entry that it restored from the kernel at the entry's original expiry time. The leader deletes
+ * the entry from the replicated state 10 s later.
  *
- * <p>To distinguish a deleted entry from a recreated table, the daemon keeps each table's {@code
- * /proc} file open. Reads from that descriptor fail once the kernel has destroyed the table. Inode
- * numbers cannot serve this purpose, because the kernel reuses them. Members also remember the last
- * 65,536 deletions. Remembering deletions keeps a former leader that rejoins from replicating
- * deleted entries that are still in its kernel.
+ * <p><b>Re-created tables.</b> Entries that vanish because their table was re-created must not
+ * count as deleted. The daemon therefore keeps each table's {@code /proc} file open: reads from it
+ * fail once the kernel has destroyed the table. Inode numbers cannot reveal this, because the
+ * kernel reuses them.
  *
- * <p>A deletion takes about 0.2 s to replicate. If the leader dies or the table is recreated within
- * that time, the deleted entry is written back.
+ * <p><b>Deletions.</b> Members remember the last 65,536 deletions, so that a former leader that
+ * rejoins does not replicate deleted entries that are still in its kernel. A deletion takes about
+ * 0.2 s to replicate. If the leader dies or the table is re-created within that time, the deleted
+ * entry is restored to the kernel.
  */
 @NullMarked
 package io.ssyncd.source.recent;

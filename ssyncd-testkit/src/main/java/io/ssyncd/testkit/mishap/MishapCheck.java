@@ -84,11 +84,11 @@ final class MishapCheck {
   }
 
   /**
-   * Waits until no member reports a healthy status, or until the cluster has recovered from
-   * transient faults.
+   * Waits until every member has detected the faults and reports an unhealthy status, or until the
+   * cluster has recovered from transient faults.
    *
-   * <p>A timeout does not fail the test. It means that some member still reports a healthy status,
-   * which {@link #checkFailoverIfStatusIsHealthy} then verifies by forcing a failover.
+   * <p>A timeout does not fail the test. After a timeout, some member still claims to be healthy,
+   * and {@link #checkFailoverIfStatusIsHealthy} tests that claim by forcing a failover.
    */
   private static void awaitDetectionOrRecovery(Scenario scenario, MishapTestbed testbed)
       throws IOException, InterruptedException {
@@ -99,9 +99,9 @@ final class MishapCheck {
             !scenario.hasPersistentFault()
                 && anyHealthy.holds()
                 && testbed.traffic().sendRequestFromEachClient().isEmpty();
-    // If all faults are transient, first give the cluster time to recover. The failover test that
-    // follows runs only on a cluster that reports itself healthy. Without this wait, that test
-    // would be skipped on a slow host.
+    // If all faults are transient, first wait for the cluster to recover. On a slow host, the
+    // cluster would otherwise still be unhealthy, and the failover check that follows would be
+    // skipped.
     if (scenario.hasPersistentFault() || !Wait.until(SELF_HEALING_LIMIT, recovered)) {
       boolean unused = Wait.until(CONDITION_LIMIT, () -> !anyHealthy.holds() || recovered.holds());
     }

@@ -27,7 +27,10 @@ final class MishapFarms {
   /** The name of Pound's farm and of the nftables table. */
   static final String NAME = "shop";
 
-  /** The URL path of the Pound service whose clients are checked for backend changes. */
+  /**
+   * The URL path of the Pound service on which the test verifies that each client keeps its
+   * backend.
+   */
   static final String TRACKED_PATH = "/web/";
 
   /**
@@ -42,8 +45,8 @@ final class MishapFarms {
   static final int BULK_TTL_SECONDS = 60;
 
   /**
-   * The session TTL of the clients that are checked for backend changes. It equals the timeout in
-   * the example file nftables-farm.nft.
+   * The session TTL of the clients that must keep their backends during the test. It equals the
+   * timeout in the example file nftables-farm.nft.
    */
   static final int TTL_SECONDS = 600;
 

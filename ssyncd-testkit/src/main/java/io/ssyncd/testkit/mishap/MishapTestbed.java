@@ -31,9 +31,11 @@ final class MishapTestbed implements AutoCloseable {
   private static final Duration START_LIMIT = Duration.ofMinutes(3);
 
   /**
-   * The settings that stay the same when the test replaces an unusable testbed with a new one.
+   * The settings from which a testbed is built. They are reused when an unusable testbed is
+   * replaced.
    *
-   * @param directory the parent of the certificates and of each testbed's directory
+   * @param directory the directory that contains the TLS certificates and a subdirectory for each
+   *     testbed
    */
   record TestbedSettings(
       Distribution distribution,
@@ -107,9 +109,9 @@ final class MishapTestbed implements AutoCloseable {
     }
     NetworkNamespace clients = hosts.get(BALANCERS);
     clients.run("ip", "route", "add", "local", MishapFarms.CLIENT_NETWORK, "dev", "lo");
-    // Make the clients' host send ARP requests from its interface address (arp_announce = 2)
-    // instead of a simulated client's address. The balancers reach the clients through that host as
-    // a router.
+    // The balancers use the clients' host as their router to the simulated clients. Set
+    // arp_announce = 2, so that this host's ARP requests carry its interface address rather than a
+    // simulated client's address.
     clients.run("sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/arp_announce");
     for (String backend : MishapFarms.BACKENDS) {
       hosts.get(BALANCERS + 1).run("ip", "address", "add", backend + "/24", "dev", "eth0");
@@ -205,9 +207,9 @@ final class MishapTestbed implements AutoCloseable {
   }
 
   /**
-   * Discards the clients created during a round and deletes their xt_recent entries. An xt_recent
-   * table holds only 100 entries by default, so those entries would otherwise evict the long-lived
-   * clients.
+   * Discards the clients created during a round and deletes their xt_recent entries. A table holds
+   * only 100 entries by default, so leftover entries would fill it and evict the entries of the
+   * long-lived clients.
    */
   void discardClientsCreatedDuringRound() throws IOException, InterruptedException {
     Set<String> addresses = traffic.discardNewClientsAndReturnAddresses();

@@ -13,9 +13,9 @@ import java.util.concurrent.atomic.AtomicInteger;
  *
  * <p>The idle process starts when the daemon sets its process name, and exits with the daemon.
  *
- * <p>keepalived cannot track the daemon's command line instead. The command line is visible as soon
- * as the JVM starts, while keepalived's track file may still hold a stale value from the daemon's
- * previous run.
+ * <p>Tracking the daemon by its command line would not work, because the command line matches as
+ * soon as the JVM starts. keepalived would then consider the daemon running while the track file
+ * may still hold a stale value from the daemon's previous run.
  */
 final class ProcessAlias {
   private static final long POLL_MILLIS = 10;

@@ -29,8 +29,8 @@ public final class StoredDataRecorder {
   private static final ObjectMapper JSON = new ObjectMapper();
 
   /**
-   * The address of an xt_recent entry that is in the saved snapshot file but is purged from the
-   * cluster afterwards.
+   * The address of an xt_recent entry that is purged after {@code ssyncdctl snapshot save} has run.
+   * The entry is therefore in the saved file, but not in the cluster's final state.
    */
   private static final String PURGED_ADDRESS = "192.0.2.99";
 

@@ -142,8 +142,8 @@ public final class UpgradeDrill implements AutoCloseable {
     DaemonMember leader = cluster.awaitLeader();
     makeLeaderAndVerifyReplication(leader);
     leader.runCtl("snapshot", "save", snapshotFile.toString()).assertSuccess();
-    // Wait for the next second, because Pound's timestamps have a resolution of one second and
-    // later sessions must be newer than the saved snapshot.
+    // Sessions created from now on must have a later timestamp than the saved snapshot. Pound's
+    // timestamps are in whole seconds, so wait for the next second.
     long savedSecond = Instant.now().getEpochSecond();
     cluster.awaitThat("the next second", () -> Instant.now().getEpochSecond() > savedSecond);
 
@@ -165,8 +165,8 @@ public final class UpgradeDrill implements AutoCloseable {
   }
 
   /**
-   * Restarts a member with another release, then makes one member of each running release the
-   * leader and verifies the cluster.
+   * Restarts a member with the given release, makes it the leader and verifies replication. If any
+   * member runs a different release, repeats the verification with one such member as the leader.
    */
   private void restartWithRelease(DaemonMember member, Distribution release) {
     clients.start();
@@ -203,8 +203,9 @@ public final class UpgradeDrill implements AutoCloseable {
     // Change the file set only after the clients have stopped. File replication yields the CPU to
     // session traffic, and would be very slow on a busy machine.
     fileSet.ifPresent(workload -> workload.applyChangeAndAwaitCommit(leader, round));
-    // Copy the committed session keys before waiting for the members to converge. A session that is
-    // committed after the wait may not have reached the followers, and would wrongly count as lost.
+    // Copy the committed session keys before waiting for the members to converge. A later copy
+    // could include a session that has not reached the followers yet, which would wrongly count as
+    // lost.
     Set<String> acknowledged = sessions.keys();
     cluster.awaitConvergence();
     for (DaemonMember member : cluster.members()) {
@@ -226,9 +227,9 @@ public final class UpgradeDrill implements AutoCloseable {
   }
 
   /**
-   * Restores two backups that the old release wrote: the saved snapshot file and the first version
-   * of the file set. Then verifies that all test records still exist. Records used after the
-   * snapshot was saved must survive the restore.
+   * Restores two backups that the old release wrote: the file from {@code ssyncdctl snapshot save}
+   * and the first version of the file set. Then verifies that all test records still exist, because
+   * the restore must keep records that were created or refreshed after the file was saved.
    */
   private void restoreBackupsFromOldRelease(Path snapshotFile) {
     cluster

@@ -75,7 +75,11 @@ public final class ConfiguredRecordKinds {
             + UntrustedText.quote(kindName));
   }
 
-  /** Lists the configured record kinds for a message, such as "http, recent or nft". */
+  /**
+   * Lists the configured record kinds for a message, such as "http, recent or nft".
+   *
+   * @param lastSeparator the text before the last name, such as " or "
+   */
   public String joinKindNames(String lastSeparator) {
     List<String> words = all.keySet().stream().map(Kind::word).toList();
     int most = Math.max(0, words.size() - 1);

@@ -81,8 +81,9 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
 
   /**
    * Checks that the control client may add sessions, as an import or a snapshot restore does.
-   * Adding sessions can reveal secret session keys, which contain passwords: a client could add a
-   * guessed key and see whether the session count grows.
+   *
+   * <p>Session keys can be passwords. A client that may add sessions could test a guessed password
+   * by adding it as a key: if the session count does not grow, the key already existed.
    *
    * @throws NotPermittedException if the cluster holds secret keys that this client may not see
    */

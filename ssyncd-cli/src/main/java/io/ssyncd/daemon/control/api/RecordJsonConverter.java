@@ -40,7 +40,10 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
     return kind == null ? item : putFields(kind.valuesOf(record), item);
   }
 
-  /** Returns the record's kind, location and key as JSON. */
+  /**
+   * Returns the JSON fields that identify a record: its kind, its farm, table or map, its Pound
+   * service if any, and its key.
+   */
   ObjectNode keyToJson(SessionKey key) {
     ObjectNode item = JSON.objectNode().put("kind", key.kind().word());
     putFields(serviceFields(key), item.put("scope", key.scopeName()));

@@ -146,8 +146,8 @@ public final class SecretRedactor {
   }
 
   /**
-   * Returns whether the search may report this session as a match. A secret session key is never
-   * reported to an unauthorized client.
+   * Returns whether this session matches a search. A secret session key never matches for a client
+   * that may not see it. In that case, the skip is remembered for {@link #hasSkippedSecrets}.
    *
    * @param searchTextEqualsKey whether the search text equals the session key
    */

@@ -57,8 +57,9 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
       try {
         ControlSocketFile.removeStale(role.socketPath(mainSocketPath));
       } catch (IOException e) {
-        // The leftover socket file could not be removed. A log message is enough, because no Unix
-        // group is configured for this socket, so the daemon will not listen on this path.
+        // A stale socket file from an earlier configuration could not be deleted. Only log the
+        // error, because this optional socket is no longer configured and the daemon does not need
+        // its path.
         log.warn("{}", e.getMessage());
       }
     }

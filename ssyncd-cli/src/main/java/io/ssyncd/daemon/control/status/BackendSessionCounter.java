@@ -90,8 +90,8 @@ final class BackendSessionCounter {
       for (SessionRecord record : table.records(scope)) {
         Fields target = json.backendFieldsFromReplicatedState(record);
         if (target.isEmpty()) {
-          // An empty result means that this type of record, such as an xt_recent entry, has no
-          // backend. Skip the remaining records of the table too.
+          // Records of this kind, such as xt_recent entries, have no backend. All records of one
+          // table have the same kind, so skip the rest of the table.
           break;
         }
         counts.computeIfAbsent(

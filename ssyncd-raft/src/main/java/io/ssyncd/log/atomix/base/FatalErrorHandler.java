@@ -8,10 +8,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stops the local member permanently at the first fatal error. Atomix only logs an exception from
- * the state machine and continues. A failed snapshot would then be stored as an empty one and
- * spread to all members, and a failed apply would make this member diverge. Callers therefore throw
- * an {@link Error}, which Atomix does not catch.
+ * Stops the local member permanently at the first fatal error.
+ *
+ * <p>Callers throw the resulting {@link Error}, which Atomix does not catch. An ordinary exception
+ * would not do, because Atomix only logs an exception from the state machine and continues. A
+ * failed snapshot would then be stored as an empty one and spread to all members, and a failure to
+ * apply an entry would make this member diverge.
  */
 public final class FatalErrorHandler {
   private static final Logger log = LoggerFactory.getLogger(FatalErrorHandler.class);
@@ -28,7 +30,10 @@ public final class FatalErrorHandler {
     this.onHalt = onHalt;
   }
 
-  /** Unwinds Atomix's call stack after a fatal error. It has no stack trace or cause. */
+  /**
+   * Thrown after a fatal error to abort the current Atomix operation. It is an {@link Error} so
+   * that Atomix does not catch it. It has no stack trace or cause.
+   */
   public static final class HaltedError extends Error {
     private static final long serialVersionUID = 1L;
 

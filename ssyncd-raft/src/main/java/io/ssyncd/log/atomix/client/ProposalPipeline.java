@@ -65,11 +65,13 @@ public final class ProposalPipeline {
   }
 
   /**
+   * Creates a pipeline with an empty queue.
+   *
    * @param requests sends the Raft client requests
-   * @param thread the proposal thread, which the caller shuts down
-   * @param leaderKnown whether a leader is known; no request is sent otherwise
-   * @param queueCapacity the capacity of the queue
-   * @param sessionTimeout the idle time after which the cluster expires the client session
+   * @param thread the executor that runs this pipeline; the caller must shut it down
+   * @param leaderKnown returns whether a leader is known; no request is sent while it returns false
+   * @param queueCapacity the maximum number of queued operations
+   * @param sessionTimeout the idle time after which the cluster expires the Raft client session
    */
   public ProposalPipeline(
       ClientSessionRequests requests,

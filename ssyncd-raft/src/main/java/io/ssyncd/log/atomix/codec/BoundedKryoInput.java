@@ -111,9 +111,9 @@ final class BoundedKryoInput extends Input {
     // means that a length is present, and bit 0x40 that the length continues in further bytes.
     if (position < limit && (buffer[position] & 0xc0) == 0xc0) {
       int start = position++;
-      // Validate the string's declared length, rounded down. Kryo stores the character count plus
-      // one, with the low six bits in the first byte and the higher bits in the varint that is read
-      // here.
+      // Check that the declared length fits into the message. Kryo stores the character count plus
+      // one. The low six bits are in the first byte and are ignored here; the higher bits are in
+      // the varint that follows.
       deductFromLengthBudgetOrThrow(((long) readVarInt(true) << 6) - 1);
       position = start;
     }

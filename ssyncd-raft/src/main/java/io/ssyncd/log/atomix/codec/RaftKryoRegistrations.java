@@ -264,7 +264,8 @@ public final class RaftKryoRegistrations {
   }
 
   /**
-   * Reserves the Kryo ID of a type that never occurs in a valid message, and throws if it is used.
+   * A serializer that always throws. It is registered for types that never occur in a valid
+   * message, so that they still occupy their Kryo type IDs.
    */
   private static final class RejectingSerializer extends Serializer<Object> {
     @Override

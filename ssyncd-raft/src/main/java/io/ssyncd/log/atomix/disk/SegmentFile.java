@@ -122,9 +122,9 @@ record SegmentFile(
         index++;
       }
     } catch (EOFException e) {
-      // The segment file ended without an end marker, so it is either full or truncated. Report no
-      // problem for the segment. The startup verification detects a truncation later, by comparing
-      // the log's last index with the last acknowledged index.
+      // The segment file ended without an end marker, so it is either full or truncated. Treat it
+      // as intact here. The startup verification later detects a truncation by comparing the log's
+      // last index with the last acknowledged index.
       return new SegmentFile(path, first, index, offset, null);
     }
   }

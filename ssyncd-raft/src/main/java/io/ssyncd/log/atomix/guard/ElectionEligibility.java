@@ -22,8 +22,9 @@ import java.util.function.Supplier;
 
 /**
  * Decides whether this member has joined its cluster, may vote, and may stand for election. It also
- * holds the guards that {@link GuardedProtocol} uses. The methods that return futures may be called
- * from any thread, and do their work on the Raft thread.
+ * gives {@link GuardedProtocol} access to the other safety checks on Raft messages, such as {@link
+ * LogGapGuard}. The methods that return futures may be called from any thread, and do their work on
+ * the Raft thread.
  */
 public final class ElectionEligibility {
   private final RaftContext context;
@@ -107,8 +108,8 @@ public final class ElectionEligibility {
 
   /**
    * Returns whether this member may become a candidate. It must be in the member list, and its log
-   * must reach the index of its snapshot. If it lost its data directory, it must also have caught
-   * up again. Must be called on the Raft thread.
+   * must not end before the last index that its snapshot covers. A member that lost its data
+   * directory must also have caught up again. Must be called on the Raft thread.
    */
   public boolean mayStandForElection() {
     LastEntry ownLastEntry = lastLogEntry();
@@ -134,10 +135,10 @@ public final class ElectionEligibility {
   /**
    * Returns the last log index that the current snapshot covers, or 0 without a snapshot.
    *
-   * <p>Those entries are committed, so this member must not vote for a candidate that lacks them
-   * (Raft paper, section 5.4.1). Comparing the candidate with the local log is not enough. That log
-   * can end before the snapshot just after a snapshot is received, or after a power failure during
-   * a log reset.
+   * <p>This member must not vote for a candidate whose log ends before that index, because those
+   * entries are committed (Raft paper, section 5.4.1). Comparing the two logs is not enough,
+   * because the local log can itself end before that index. That happens just after a snapshot is
+   * received, or if the power fails while the log is being reset.
    */
   private long snapshotIndex() {
     Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();

@@ -24,9 +24,9 @@ final class LogGapGuard {
 
   /** Returns whether this member lacks entries that precede the entries in the append request. */
   boolean hasGapBefore(AppendRequest request) {
-    // Without prevLogTerm, the follower cannot run Raft's log matching check. The leader sends
-    // prevLogTerm 0 when compaction has deleted the entry at prevLogIndex from the leader's log.
-    // Only such a request, with a non-zero prevLogIndex, can leave a gap in the follower's log.
+    // A gap is possible only if prevLogTerm is 0 and prevLogIndex is not. The leader sends such a
+    // request if compaction has deleted its entry at prevLogIndex. Without that entry's term, the
+    // follower cannot run Raft's log matching check.
     if (request.prevLogTerm() != 0 || request.prevLogIndex() == 0) {
       return false;
     }

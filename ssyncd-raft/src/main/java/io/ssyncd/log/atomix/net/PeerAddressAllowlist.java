@@ -112,9 +112,8 @@ final class PeerAddressAllowlist {
   }
 
   /**
-   * Selects whether a refresh of the allowed addresses covers all members, or only those that are
-   * configured with an IP address literal. A member that is not covered keeps its last known IP
-   * addresses.
+   * Selects which members' hosts are resolved when the allowlist is refreshed. A member whose host
+   * is not resolved keeps its last known IP addresses.
    */
   private enum LookupMode {
     /** Resolves only IP address literals, which needs no DNS lookup and never blocks. */

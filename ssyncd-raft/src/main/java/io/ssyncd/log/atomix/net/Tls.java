@@ -139,8 +139,9 @@ public final class Tls {
   }
 
   /**
-   * Creates the TLS handler for an outgoing connection. No host name is set, because the
-   * certificate is checked against the member name. This also prevents TLS session resumption.
+   * Creates the TLS handler for an outgoing connection. The handler is not given the peer's host
+   * name, because the peer's certificate is checked against its member name instead. Without a host
+   * name, the client also never resumes an earlier TLS session.
    */
   ChannelHandler newClientHandler(ByteBufAllocator allocator) {
     return active.client.newHandler(allocator, handshakeExecutor);

@@ -21,8 +21,8 @@ record TransportFrame(byte kind, long id, String subject, byte[] payload) {
   static final byte FAILED = 4;
 
   /**
-   * The maximum frame size without the length field. An Atomix append carries up to 32 KiB of
-   * entries plus one further entry.
+   * The maximum frame size without the length field. It must be large enough for an Atomix append
+   * request, which can exceed its 32 KiB batch size by one whole entry.
    */
   static final int MAX_BYTES = 512 * 1024;
 

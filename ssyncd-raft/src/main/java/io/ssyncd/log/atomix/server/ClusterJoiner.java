@@ -52,11 +52,14 @@ public final class ClusterJoiner {
   }
 
   /**
-   * Joins an existing cluster or forms a new one, as {@code ClusterBootstrap} decided.
+   * Joins an existing cluster or forms a new one. {@code ClusterBootstrap} decides which of the two
+   * applies.
    *
    * @param existingConfiguration the existing Raft configuration, or null to form a new cluster
    *     from the configured members
-   * @param catchUpTarget the log position that this member must reach before it votes normally
+   * @param catchUpTarget the last log entry that the other members reported. Until this member's
+   *     log contains it, this member does not stand for election, and votes only for candidates
+   *     that have it.
    * @param term the highest known term
    */
   public void joinOrFormCluster(

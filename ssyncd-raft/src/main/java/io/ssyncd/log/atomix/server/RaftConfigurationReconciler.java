@@ -67,7 +67,7 @@ public final class RaftConfigurationReconciler {
   private long retryAtNanos = System.nanoTime();
 
   /**
-   * @param submitOperation proposes an operation from this member
+   * @param submitOperation proposes an operation to the Raft log on behalf of this member
    */
   public RaftConfigurationReconciler(
       LogConfig config,

@@ -12,7 +12,10 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Translates the state of the Atomix server into the terms of ssyncd's log interface. */
+/**
+ * Reads the role, leader, term, applied index and voters from the Atomix server, and converts them
+ * to ssyncd's own types.
+ */
 public final class RaftStateReader {
   private final RaftContext context;
   private final BooleanSupplier isWaitingToJoin;
@@ -61,8 +64,8 @@ public final class RaftStateReader {
   }
 
   /**
-   * Returns the log index up to which the replicated state is complete, including Raft's internal
-   * entries. May be called from any thread.
+   * Returns the index of the last log entry that this member has applied. Raft's internal entries
+   * count too, although they never reach the state machine. May be called from any thread.
    *
    * @param stateMachineIndex the last index applied to the state machine
    */

@@ -37,7 +37,10 @@ public final class StateMachineAdapter {
     this.halt = halt;
   }
 
-  /** Applies a committed entry, and returns the outcome's code as a single byte. */
+  /**
+   * Applies a committed entry to the state machine. Returns one byte, the numeric code of the
+   * resulting {@link Outcome}.
+   */
   byte[] apply(long index, long atMs, byte[] entry) {
     halt.throwIfHalted();
     try {
@@ -75,8 +78,9 @@ public final class StateMachineAdapter {
   }
 
   /**
-   * Returns the encoded index of the last entry applied to the state machine. The member that
-   * requested a read barrier waits until it has applied that index (Raft paper, section 8).
+   * Returns the index of the last entry applied to the state machine, as eight bytes. This is the
+   * response to a read barrier: the requesting member waits until it has applied that index too, so
+   * that its next read is not stale (Raft paper, section 8).
    */
   byte[] encodeLastAppliedIndex() {
     halt.throwIfHalted();

@@ -5,9 +5,12 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Syncs the log and then records the synced index in the {@link AckLedger}, before any entry is
- * acknowledged. A truncation waits for a running sync, so that the recorded index never exceeds the
- * end of the log.
+ * Syncs the Raft log to disk, and then stores the last synced index in the {@link AckLedger}. Both
+ * steps finish before this member acknowledges the entries, so that a check at startup can detect
+ * the loss of acknowledged entries.
+ *
+ * <p>A log truncation waits for a running sync, so that the stored index never exceeds the end of
+ * the log.
  */
 public final class AckRecordingDisk implements LogSyncer.FsyncTarget {
   private final LogSyncer.@Nullable FsyncTarget disk;
@@ -34,8 +37,9 @@ public final class AckRecordingDisk implements LogSyncer.FsyncTarget {
   }
 
   /**
-   * If fsync is disabled, stores the log's last index as the acknowledged index. That index is only
-   * advisory, because the entries may not be on disk.
+   * If fsync is disabled, stores the log's last index as the highest index that this member has
+   * acknowledged. The entries may not be on disk, so the stored index does not guarantee that they
+   * survive a power failure.
    */
   public void recordAcknowledgedIndexIfFsyncDisabled() throws IOException {
     if (disk == null) {

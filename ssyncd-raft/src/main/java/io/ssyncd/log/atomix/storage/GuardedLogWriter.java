@@ -114,9 +114,9 @@ public final class GuardedLogWriter extends RaftLogWriter {
   public void truncate(long index) {
     if (index < delegate.getLastIndex()) {
       if (index < commitIndex.getAsLong()) {
-        // Committed entries must never be truncated, so reject the request before changing
-        // anything. Atomix's own check would come too late, because this method lowers the
-        // acknowledged index on disk before it calls Atomix.
+        // Committed entries must never be truncated. Atomix checks this too, but only after
+        // prepareForTruncation has lowered the on-disk record of the highest acknowledged index.
+        // Check here first, so that a rejected request changes nothing.
         throw new IndexOutOfBoundsException(
             "cannot truncate the Raft log at index "
                 + index
@@ -144,11 +144,11 @@ public final class GuardedLogWriter extends RaftLogWriter {
     if (index - 1 <= commitIndex.getAsLong() && index - 1 <= delegate.getLastIndex()) {
       return;
     }
-    // Atomix is about to delete all log segments, so reset the stored index of the last
-    // acknowledged entry to 0. Otherwise, after a crash before the next sync, the startup check
-    // would report that acknowledged entries were lost. This member still cannot vote for an
-    // outdated candidate, because it also requires the candidate's log to reach the index of the
-    // local snapshot (Raft paper, section 5.4.1).
+    // Atomix is about to delete all log segments, so set the stored index of the last acknowledged
+    // entry to 0. Otherwise, after a crash before the next sync, the startup check would report
+    // that acknowledged entries were lost. Forgetting this index does not let this member vote for
+    // an outdated candidate (Raft paper, section 5.4.1): a candidate's log must still reach the
+    // index of this member's snapshot.
     prepareForTruncation(0);
     delegate.reset(index);
     reader.reset(index);
@@ -157,9 +157,9 @@ public final class GuardedLogWriter extends RaftLogWriter {
   }
 
   /**
-   * Zeroes any stale bytes after the end of the log, and syncs before new entries overwrite them.
-   * The disk may reorder writes, so a crash could otherwise leave a truncated entry that appears to
-   * follow a new one.
+   * Overwrites the bytes of removed entries after the end of the log with zeros, and syncs the
+   * zeros before any new entry is appended. The disk may reorder writes, so after a crash a removed
+   * entry could otherwise reappear directly after a new one.
    */
   private void zeroSegmentTail() throws IOException {
     if (preallocator.zeroStaleBytesAfterLogEnd()) {

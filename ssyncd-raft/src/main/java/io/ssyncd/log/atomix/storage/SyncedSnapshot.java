@@ -105,7 +105,10 @@ final class SyncedSnapshot extends Snapshot {
     return halt.halt("cannot save the snapshot at index " + index() + ": " + cause, cause);
   }
 
-  /** Writes the header and syncs the file. Only the later rename marks the snapshot as complete. */
+  /**
+   * Writes the snapshot's header and syncs the file. The snapshot does not count as complete until
+   * the file is renamed to its final name.
+   */
   @Override
   protected void closeWriter(SnapshotWriter writer) {
     Buffer buffer = writer.buffer();
