@@ -20,8 +20,8 @@ final class BenchmarkResults {
   }
 
   /** Returns the median of the named measurement, or NaN if it has no values. */
-  double median(String name) {
-    List<Double> sorted = values.getOrDefault(name, List.of()).stream().sorted().toList();
+  double median(String measurementName) {
+    List<Double> sorted = values.getOrDefault(measurementName, List.of()).stream().sorted().toList();
     int middle = sorted.size() / 2;
     if (sorted.isEmpty()) {
       return Double.NaN;
@@ -49,14 +49,14 @@ final class BenchmarkResults {
    * Writes the ratio of the medians of two measurements to a JSON object, rounded to two decimals.
    * Writes nothing if either measurement is missing.
    *
-   * @param name the name of the JSON field to write
-   * @param numerator the name of the measurement whose median is divided
-   * @param denominator the name of the measurement whose median is the divisor
+   * @param ratioName the name of the JSON field to write
+   * @param numeratorMeasurement the name of the measurement whose median is divided
+   * @param denominatorMeasurement the name of the measurement whose median is the divisor
    */
-  void writeRatio(ObjectNode to, String name, String numerator, String denominator) {
-    double ratio = median(numerator) / median(denominator);
+  void writeRatio(ObjectNode to, String ratioName, String numeratorMeasurement, String denominatorMeasurement) {
+    double ratio = median(numeratorMeasurement) / median(denominatorMeasurement);
     if (!Double.isNaN(ratio)) {
-      to.put(name, Math.round(ratio * 100) / 100.0);
+      to.put(ratioName, Math.round(ratio * 100) / 100.0);
     }
   }
 

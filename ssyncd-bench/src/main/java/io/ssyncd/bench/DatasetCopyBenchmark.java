@@ -75,7 +75,7 @@ final class DatasetCopyBenchmark {
     ClusterSpec spec =
         SystemBench.threeMemberSpec(roundDirectory)
             .enableTls()
-            .simulateRealPoundWriteCost()
+            .slowDownSessionWritesToMatchRealPound()
             .electionTimeout(Duration.ofSeconds(5));
     if (method == CopyMethod.UNLIMITED) {
       spec.addConfigLine("data.limit = off");
@@ -145,16 +145,16 @@ final class DatasetCopyBenchmark {
   }
 
   private static void copyDatasetToFollower(
-      DataHost from, DaemonMember member, DataHost to, CopyMethod method) {
+      DataHost leaderDisk, DaemonMember follower, DataHost followerDisk, CopyMethod method) {
     if (method == CopyMethod.PIPE) {
       runShell(
-          to,
+          followerDisk,
           "'%s' btrfs send -q '%s/sent' | btrfs receive -q ."
-              .formatted(String.join("' '", from.commandPrefix()), from.mountPoint()));
+              .formatted(String.join("' '", leaderDisk.commandPrefix()), leaderDisk.mountPoint()));
     } else {
-      sendDatasetCommand(member, "data-pull");
+      sendDatasetCommand(follower, "data-pull");
     }
-    runShell(to, "sync -f .");
+    runShell(followerDisk, "sync -f .");
   }
 
   private static CompletableFuture<Void> runInBackground(Runnable work) {
@@ -171,7 +171,7 @@ final class DatasetCopyBenchmark {
       ControlCall.Reply reply =
           ControlCall.send(
               member.controlSocket(), ControlCall.newRequest(commandName).put("set", SET), TIMEOUT);
-      if (reply.exit() != 0) {
+      if (reply.exitCode() != 0) {
         throw new IOException(commandName + ": " + reply.error() + member.describe());
       }
     } catch (IOException e) {

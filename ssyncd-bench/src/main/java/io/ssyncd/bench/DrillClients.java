@@ -98,10 +98,10 @@ final class DrillClients {
   /**
    * Returns the number of clients that send requests to one Pound farm.
    *
-   * @param change the test case, which defines the farm and an edit of its configuration
+   * @param testCase the test case, which defines the farm and an edit of its configuration
    */
-  long clientCount(FarmChange change) {
-    return reached.keySet().stream().filter(client -> client.change().equals(change)).count();
+  long clientCount(FarmChange testCase) {
+    return reached.keySet().stream().filter(client -> client.change().equals(testCase)).count();
   }
 
   /**
@@ -122,18 +122,18 @@ final class DrillClients {
    * Sends one request from each client of the given test cases. Returns the clients that reached a
    * different backend although their previous backend still exists.
    *
-   * @param balancer the address of the balancer that receives the requests
-   * @param changes the test cases; each is a Pound farm together with an edit of its configuration
+   * @param balancerAddress the address of the balancer that receives the requests
+   * @param farmsToTest the test cases; each is a Pound farm together with an edit of its configuration
    */
   List<ReassignedClient> sendRequestsAndFindReassignedClients(
-      String balancer, List<FarmChange> changes) throws InterruptedException {
+      String balancerAddress, List<FarmChange> farmsToTest) throws InterruptedException {
     ExecutorService threads = Executors.newFixedThreadPool(CONCURRENT_REQUESTS);
     try {
       Map<Client, Future<String>> responses = new LinkedHashMap<>();
       for (Client client : reached.keySet()) {
-        if (changes.contains(client.change())) {
+        if (farmsToTest.contains(client.change())) {
           responses.put(
-              client, threads.submit(() -> client.fetchNameOfRespondingBackend(balancer)));
+              client, threads.submit(() -> client.fetchNameOfRespondingBackend(balancerAddress)));
         }
       }
       List<ReassignedClient> moved = new ArrayList<>();
@@ -149,7 +149,7 @@ final class DrillClients {
       }
       return moved;
     } catch (ExecutionException e) {
-      throw new IllegalStateException("a client of " + balancer + " got no answer", e.getCause());
+      throw new IllegalStateException("a client of " + balancerAddress + " got no answer", e.getCause());
     } finally {
       threads.shutdownNow();
     }

@@ -59,8 +59,8 @@ final class EtcdCluster implements AutoCloseable {
     }
   }
 
-  private String url(int member, int port) {
-    return "http://" + hosts.get(member).address() + ":" + port;
+  private String url(int memberIndex, int port) {
+    return "http://" + hosts.get(memberIndex).address() + ":" + port;
   }
 
   private Host awaitLeader() throws IOException, InterruptedException {

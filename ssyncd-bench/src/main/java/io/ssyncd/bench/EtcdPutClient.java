@@ -95,17 +95,17 @@ final class EtcdPutClient implements AutoCloseable {
   }
 
   /**
-   * Puts the keys numbered from {@code first} to {@code end} (exclusive) in increments of {@code
+   * Puts the keys numbered from {@code firstKeyNumber} to {@code endKeyNumberExclusive} (exclusive) in increments of {@code
    * step}, and waits for all responses.
    *
    * @throws IOException if etcd rejects a put
    */
-  void putKeyRange(SessionKeyGenerator keys, int first, int step, int end, int maxInFlight)
+  void putKeyRange(SessionKeyGenerator keys, int firstKeyNumber, int step, int endKeyNumberExclusive, int maxInFlight)
       throws IOException {
-    int next = first;
+    int next = firstKeyNumber;
     int inFlight = 0;
-    while (next < end || inFlight > 0) {
-      while (next < end && inFlight < maxInFlight && window > WINDOW / 2) {
+    while (next < endKeyNumberExclusive || inFlight > 0) {
+      while (next < endKeyNumberExclusive && inFlight < maxInFlight && window > WINDOW / 2) {
         queuePutRequest(keys.key(next));
         next += step;
         inFlight++;

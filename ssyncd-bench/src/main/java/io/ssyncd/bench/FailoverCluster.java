@@ -133,7 +133,7 @@ final class FailoverCluster implements AutoCloseable {
     cluster.awaitThat(
         member.name() + " is healthy, and another one serves or it does",
         () ->
-            member.runCtl("health").exit() == 0
+            member.runCtl("health").exitCode() == 0
                 && cluster.members().stream().anyMatch(each -> isServing(each)));
   }
 
@@ -229,13 +229,13 @@ final class FailoverCluster implements AutoCloseable {
   }
 
   private static boolean isPoundInSync(JsonNode status) {
-    return findHttpSinkStatus(status.path("sinks")).path("state").asText().equals("VERIFIED")
-        && findHttpSinkStatus(status.path("materialise").path("sinks")).path("lagEntries").asInt(1)
+    return findPoundWriteStatus(status.path("sinks")).path("state").asText().equals("VERIFIED")
+        && findPoundWriteStatus(status.path("materialise").path("sinks")).path("lagEntries").asInt(1)
             == 0;
   }
 
-  private static JsonNode findHttpSinkStatus(JsonNode sinks) {
-    return StreamSupport.stream(sinks.spliterator(), false)
+  private static JsonNode findPoundWriteStatus(JsonNode writeStatuses) {
+    return StreamSupport.stream(writeStatuses.spliterator(), false)
         .filter(sink -> sink.path("kind").asText().equals("http"))
         .findFirst()
         .orElse(MissingNode.getInstance());

@@ -106,7 +106,7 @@ final class HaproxyPeers implements AutoCloseable {
    * them.
    */
   private void awaitPeers() throws IOException, InterruptedException {
-    sendShareOfRequests(SessionKeyGenerator.withPrefixPaddedToFixedLength("first"), 1, 1, 0, 1);
+    sendRequestsOfOneConnection(SessionKeyGenerator.withPrefixPaddedToFixedLength("first"), 1, 1, 0, 1);
     awaitEntryCount(1);
   }
 
@@ -127,7 +127,7 @@ final class HaproxyPeers implements AutoCloseable {
           new Thread(
               () -> {
                 try {
-                  sendShareOfRequests(keys, entries, keysPerRequest, sender, CONNECTIONS);
+                  sendRequestsOfOneConnection(keys, entries, keysPerRequest, sender, CONNECTIONS);
                   done.complete(null);
                 } catch (IOException | InterruptedException e) {
                   done.completeExceptionally(e);
@@ -144,20 +144,20 @@ final class HaproxyPeers implements AutoCloseable {
 
   /**
    * Sends one connection's share of the requests. {@code sender} is the index of this connection
-   * among {@code senderCount} connections.
+   * among {@code connectionCount} connections.
    */
-  private void sendShareOfRequests(
-      SessionKeyGenerator keys, int entries, int keysPerRequest, int sender, int senderCount)
+  private void sendRequestsOfOneConnection(
+      SessionKeyGenerator keys, int totalEntryCount, int keysPerRequest, int connectionIndex, int connectionCount)
       throws IOException, InterruptedException {
     try (SocketChannel channel = connect(directory.resolve("clients0"))) {
       InputStream responses = Channels.newInputStream(channel);
       int batch = PIPELINED * keysPerRequest;
-      for (int from = sender * batch; from < entries; from += senderCount * batch) {
+      for (int from = connectionIndex * batch; from < totalEntryCount; from += connectionCount * batch) {
         StringBuilder requests = new StringBuilder();
         int count = 0;
-        for (int i = from; i < Math.min(from + batch, entries); i += keysPerRequest) {
+        for (int i = from; i < Math.min(from + batch, totalEntryCount); i += keysPerRequest) {
           requests.append("GET / HTTP/1.1\r\n");
-          for (int key = i; key < Math.min(i + keysPerRequest, entries); key++) {
+          for (int key = i; key < Math.min(i + keysPerRequest, totalEntryCount); key++) {
             requests
                 .append((char) ('a' + key - i))
                 .append(':')

@@ -104,7 +104,7 @@ final class LargeDatasetBenchmark {
     String checksum = computeDirectoryChecksum(first, "live");
     cluster.start().awaitLeader();
     sendControlRequest(first, newSwitchToMasterRequest());
-    measureFirstCopy(first);
+    measureInitialReplication(first);
     verifyReplicaChecksums(checksum);
 
     DaemonMember leader = awaitLeaderWithWritableDataset();
@@ -141,7 +141,7 @@ final class LargeDatasetBenchmark {
     verifyReplicaChecksums(checksum);
   }
 
-  private void measureFirstCopy(DaemonMember leader) throws IOException {
+  private void measureInitialReplication(DaemonMember leader) throws IOException {
     runAndRecordDuration(
         "startS", () -> sendControlRequest(leader, newDatasetRequest("data-start")));
     long term = highestRaftTerm();
@@ -268,7 +268,7 @@ final class LargeDatasetBenchmark {
   private void sendControlRequest(DaemonMember member, ObjectNode request) {
     try {
       ControlCall.Reply reply = ControlCall.send(member.controlSocket(), request, TIMEOUT);
-      if (reply.exit() != 0) {
+      if (reply.exitCode() != 0) {
         throw new IllegalStateException(request + ": " + reply.error() + cluster.describe());
       }
     } catch (IOException e) {
@@ -279,6 +279,6 @@ final class LargeDatasetBenchmark {
   private static String runShell(DataHost host, String script) {
     List<String> command = new ArrayList<>(host.commandPrefix());
     command.addAll(List.of("sh", "-ec", "cd \"$0\"; " + script, host.mountPoint().toString()));
-    return ExternalCommand.run(Path.of("."), command, TIMEOUT).assertSuccess().out();
+    return ExternalCommand.run(Path.of("."), command, TIMEOUT).assertSuccess().stdout();
   }
 }

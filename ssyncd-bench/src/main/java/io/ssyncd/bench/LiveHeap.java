@@ -16,7 +16,7 @@ final class LiveHeap {
     String last =
         ExternalCommand.run(List.of(jcmd, pid, "GC.class_histogram"))
             .assertSuccess()
-            .out()
+            .stdout()
             .lines()
             .filter(line -> line.startsWith("Total "))
             .findFirst()

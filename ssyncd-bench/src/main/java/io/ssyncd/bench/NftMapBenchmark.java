@@ -87,12 +87,12 @@ final class NftMapBenchmark {
     }
   }
 
-  private void measureIdleCpu(String name, DaemonMember leader, DaemonMember follower)
+  private void measureIdleCpu(String resultName, DaemonMember leader, DaemonMember follower)
       throws InterruptedException {
     TimeUnit.SECONDS.sleep(WARM_UP_SECONDS);
     Duration[] before = {readDaemonCpuTime(leader), readDaemonCpuTime(follower)};
     TimeUnit.SECONDS.sleep(SECONDS);
-    out.putObject(name)
+    out.putObject(resultName)
         .put("leaderPercentOfACore", 100 * cpuSecondsSince(before[0], leader) / SECONDS)
         .put("followerPercentOfACore", 100 * cpuSecondsSince(before[1], follower) / SECONDS);
   }

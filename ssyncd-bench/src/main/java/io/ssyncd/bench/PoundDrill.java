@@ -88,18 +88,18 @@ public final class PoundDrill {
     System.exit(passed ? 0 : 1);
   }
 
-  private static boolean run(Path poundBinary, List<FarmChange> changes, Path directory)
+  private static boolean run(Path poundBinary, List<FarmChange> testCases, Path directory)
       throws IOException, InterruptedException {
     Path binary =
         Files.copy(poundBinary, directory.resolve("pound"), StandardCopyOption.COPY_ATTRIBUTES);
     try (BalancerNetwork network = BalancerNetwork.of(3);
         BackendServers servers = new BackendServers()) {
       Set<Farm.Backend> backends = new LinkedHashSet<>();
-      changes.forEach(change -> backends.addAll(FarmChange.backends(change.before())));
-      changes.forEach(change -> backends.addAll(FarmChange.backends(change.after())));
+      testCases.forEach(change -> backends.addAll(FarmChange.backends(change.before())));
+      testCases.forEach(change -> backends.addAll(FarmChange.backends(change.after())));
       Set<String> addresses = new LinkedHashSet<>(DrillClients.clientSourceAddresses());
       backends.forEach(backend -> addresses.add(backend.address()));
-      network.connectThisJvmToBridge(addresses);
+      network.connectTestProcessToBridge(addresses);
       for (Farm.Backend backend : backends) {
         servers.start(backend);
       }
@@ -109,9 +109,9 @@ public final class PoundDrill {
               .markAsWitness(WITNESS)
               .onHosts(createHosts(network, directory))
               .electionTimeout(Duration.ofSeconds(5));
-      changes.forEach(change -> spec.addFarm(change.before()));
+      testCases.forEach(change -> spec.addFarm(change.before()));
       try (DaemonCluster cluster = spec.addConfigLine("http.socket-dir = /tmp").build()) {
-        PoundDrill drill = new PoundDrill(binary, changes, cluster);
+        PoundDrill drill = new PoundDrill(binary, testCases, cluster);
         try {
           drill.run();
         } finally {
@@ -153,7 +153,7 @@ public final class PoundDrill {
     // transfer its leadership.
     DaemonMember second = awaitServingLeader();
     sendRequestsAndRecordBackendChanges(
-        "restart", second, changes.stream().filter(c -> c.restarted().includesLeader()).toList());
+        "restart", second, changes.stream().filter(c -> c.poundsToRestart().includesLeader()).toList());
 
     printProgress(second.name() + " dies");
     second.kill();
@@ -164,7 +164,7 @@ public final class PoundDrill {
     restartPounds(second, changes);
     second.start();
     awaitSessionsReplicated();
-    cluster.awaitThat("it takes over", () -> second.runCtl("switch", "master").exit() == 0);
+    cluster.awaitThat("it takes over", () -> second.runCtl("switch", "master").exitCode() == 0);
     cluster.awaitThat(second.name() + " leads", () -> awaitServingLeader() == second);
     sendRequestsAndRecordBackendChanges("return", second, changes);
   }
@@ -191,7 +191,7 @@ public final class PoundDrill {
   private void applyConfigChanges(DaemonMember leader) throws IOException {
     for (DaemonMember member : balancers()) {
       for (DrillPound pound : poundsRunningOn(member)) {
-        if (pound.testedFarmChange().restarted() != FarmChange.RestartedPounds.UNTOUCHED) {
+        if (pound.testedFarmChange().poundsToRestart() != FarmChange.PoundsToRestart.UNTOUCHED) {
           pound.writeConfigFile(pound.testedFarmChange().after());
         }
       }
@@ -201,8 +201,8 @@ public final class PoundDrill {
               .filter(
                   c ->
                       member == leader
-                          ? c.restarted().includesLeader()
-                          : c.restarted().includesStandbys())
+                          ? c.poundsToRestart().includesLeader()
+                          : c.poundsToRestart().includesStandbys())
               .toList());
     }
   }
@@ -228,9 +228,9 @@ public final class PoundDrill {
   }
 
   private void sendRequestsAndRecordBackendChanges(
-      String step, DaemonMember leader, List<FarmChange> farmsToTest) throws InterruptedException {
+      String stepName, DaemonMember leader, List<FarmChange> farmsToTest) throws InterruptedException {
     report.addStep(
-        step,
+        stepName,
         farmsToTest,
         clients.sendRequestsAndFindReassignedClients(leader.host().address(), farmsToTest));
     awaitSessionsReplicated();

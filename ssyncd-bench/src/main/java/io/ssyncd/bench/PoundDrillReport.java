@@ -25,15 +25,15 @@ final class PoundDrillReport {
    */
   private record Step(
       String name, List<FarmChange> testedFarms, List<ReassignedClient> reassignedClients) {
-    List<ReassignedClient> reassignedClientsInTestCase(FarmChange change) {
+    List<ReassignedClient> reassignedClientsInTestCase(FarmChange testCase) {
       return reassignedClients.stream()
-          .filter(one -> one.client().change().equals(change))
+          .filter(one -> one.client().change().equals(testCase))
           .toList();
     }
 
-    String formatMovedCount(FarmChange change) {
-      return testedFarms.contains(change)
-          ? Integer.toString(reassignedClientsInTestCase(change).size())
+    String formatReassignedClientCount(FarmChange testCase) {
+      return testedFarms.contains(testCase)
+          ? Integer.toString(reassignedClientsInTestCase(testCase).size())
           : "-";
     }
   }
@@ -46,12 +46,12 @@ final class PoundDrillReport {
   /**
    * Adds one test step, such as a Pound restart or a failover, to the report.
    *
-   * @param step the name of the step
+   * @param stepName the name of the step
    * @param testedFarms the farms whose clients sent requests after the step
-   * @param moved the clients that reached a different backend than before
+   * @param reassignedClients the clients that reached a different backend than before
    */
-  void addStep(String step, List<FarmChange> testedFarms, List<ReassignedClient> moved) {
-    steps.add(new Step(step, testedFarms, moved));
+  void addStep(String stepName, List<FarmChange> testedFarms, List<ReassignedClient> reassignedClients) {
+    steps.add(new Step(stepName, testedFarms, reassignedClients));
   }
 
   /** Prints the report. Returns true if no client wrongly changed backends. */
@@ -72,21 +72,21 @@ final class PoundDrillReport {
           change.name(),
           clients.clientCount(change),
           clients.countClientsAllowedToChangeBackend(change));
-      steps.forEach(step -> out.printf(" %8s", step.formatMovedCount(change)));
+      steps.forEach(step -> out.printf(" %8s", step.formatReassignedClientCount(change)));
       out.println();
     }
-    steps.forEach(step -> changes.forEach(change -> printExamples(step, change, out)));
+    steps.forEach(step -> changes.forEach(change -> printExamplesOfReassignedClients(step, change, out)));
     return steps.stream().allMatch(step -> step.reassignedClients().isEmpty());
   }
 
-  private static void printExamples(Step step, FarmChange change, PrintStream out) {
-    step.reassignedClientsInTestCase(change).stream()
+  private static void printExamplesOfReassignedClients(Step step, FarmChange testCase, PrintStream out) {
+    step.reassignedClientsInTestCase(testCase).stream()
         .limit(EXAMPLES)
         .forEach(
             one ->
                 out.printf(
                     "%s, %s: %s of %s had %s, reached %s%n",
-                    change.name(),
+                    testCase.name(),
                     step.name(),
                     one.client().key(),
                     one.client().service().path(),

@@ -49,21 +49,21 @@ final class RecentDetectionBenchmark {
                       .withInterval(INTERVAL)
                       .withConntrack(
                           useConntrackEvents
-                              ? Conntrack.by(network.writeConntrackWrapper(directory))
+                              ? Conntrack.by(network.writeScriptToRunConntrackOnBalancer(directory))
                               : Conntrack.OFF)));
       source.start(intake);
       try {
         // Before measuring, give ARP time to resolve addresses. ssyncd also needs time to subscribe
         // to conntrack events and to calibrate its view of the kernel clock.
         TimeUnit.SECONDS.sleep(3);
-        long unused = measureDetectionNanos(network, intake, CLIENTS + 1);
+        long unused = measureNanosUntilNewClientIsDetected(network, intake, CLIENTS + 1);
         SplittableRandom random = new SplittableRandom(1);
         long[] nanos = new long[CLIENTS];
         long[] after = new long[CLIENTS];
         for (int i = 0; i < CLIENTS; i++) {
           TimeUnit.MILLISECONDS.sleep(random.nextInt(200, 1200));
           long wall = System.currentTimeMillis();
-          nanos[i] = measureDetectionNanos(network, intake, i + 1);
+          nanos[i] = measureNanosUntilNewClientIsDetected(network, intake, i + 1);
           // Compute the packet's transit time, from sending until the kernel recorded the packet in
           // xt_recent. The transit time is subtracted from the result, because ssyncd cannot
           // influence it. The kernel's timestamp is accurate to one jiffy.
@@ -88,8 +88,8 @@ final class RecentDetectionBenchmark {
    * Returns the last-seen time of the client's xt_recent entry, in milliseconds since the Unix
    * epoch.
    */
-  private static long kernelLastSeenMs(TableIntake intake, int client) throws IOException {
-    SessionRecord held = intake.table().get(recentKeyOfClient(client));
+  private static long kernelLastSeenMs(TableIntake intake, int clientIndex) throws IOException {
+    SessionRecord held = intake.table().get(recentKeyOfClient(clientIndex));
     return held instanceof RecentEntry entry ? entry.lastSeenMs() : 0;
   }
 
@@ -98,14 +98,14 @@ final class RecentDetectionBenchmark {
     return new RecentKey("T", Bytes.of(address));
   }
 
-  private static long measureDetectionNanos(ClientNetwork network, TableIntake intake, int client)
+  private static long measureNanosUntilNewClientIsDetected(ClientNetwork network, TableIntake intake, int clientIndex)
       throws IOException, InterruptedException {
-    RecentKey key = recentKeyOfClient(client);
+    RecentKey key = recentKeyOfClient(clientIndex);
     long start = System.nanoTime();
-    network.sendPacket(client);
+    network.sendPacket(clientIndex);
     while (intake.table().get(key) == null) {
       if (System.nanoTime() - start > TIMEOUT.toNanos()) {
-        throw new IllegalStateException("client " + client + " was not seen");
+        throw new IllegalStateException("client " + clientIndex + " was not seen");
       }
       TimeUnit.MICROSECONDS.sleep(200);
     }

@@ -42,7 +42,7 @@ final class RecentTablesFixture implements AutoCloseable {
     return namespace.recentTablesDirectory();
   }
 
-  List<String> names() {
+  List<String> tableNames() {
     return names;
   }
 

@@ -31,8 +31,8 @@ final class ReplicationGapMonitor implements AutoCloseable {
     private final AtomicLong last = new AtomicLong(System.nanoTime());
     private final AtomicLong longest = new AtomicLong();
 
-    void recordEvent(long nanos) {
-      longest.accumulateAndGet(nanos - last.getAndSet(nanos), Math::max);
+    void recordEvent(long arrivalTimeNanos) {
+      longest.accumulateAndGet(arrivalTimeNanos - last.getAndSet(arrivalTimeNanos), Math::max);
     }
   }
 

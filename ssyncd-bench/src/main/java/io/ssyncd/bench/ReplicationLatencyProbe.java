@@ -95,13 +95,13 @@ final class ReplicationLatencyProbe {
    */
   private int createSessionsAndRecordTimes(
       SessionKeyGenerator keys,
-      int perSecond,
+      int sessionsPerSecond,
       long[] scheduledNanos,
       long[] poundArrivalNanos,
       BooleanSupplier shouldStop) {
     long start = System.nanoTime() + NANOS_PER_SECOND / 10;
     for (int i = 0; i < scheduledNanos.length; i++) {
-      scheduledNanos[i] = start + i * NANOS_PER_SECOND / perSecond;
+      scheduledNanos[i] = start + i * NANOS_PER_SECOND / sessionsPerSecond;
       for (long left = scheduledNanos[i] - System.nanoTime();
           left > 0;
           left = scheduledNanos[i] - System.nanoTime()) {
@@ -117,13 +117,13 @@ final class ReplicationLatencyProbe {
   }
 
   private static Latencies computeLatencies(
-      long[] scheduledNanos, long[] poundArrivalNanos, List<AtomicLongArray> arrivals) {
+      long[] scheduledNanos, long[] poundArrivalNanos, List<AtomicLongArray> arrivalNanosPerMember) {
     long[] late = new long[scheduledNanos.length];
     long[] toMajority = new long[scheduledNanos.length];
     long[] toAll = new long[scheduledNanos.length];
     for (int i = 0; i < scheduledNanos.length; i++) {
       int event = i;
-      long[] sorted = arrivals.stream().mapToLong(a -> a.get(event)).sorted().toArray();
+      long[] sorted = arrivalNanosPerMember.stream().mapToLong(a -> a.get(event)).sorted().toArray();
       if (sorted[0] == 0) {
         throw new IllegalStateException("event " + i + " did not arrive at every member");
       }

@@ -14,14 +14,14 @@ record SessionKeyGenerator(String prefix) {
   static final int LENGTH = 32;
 
   /**
-   * Returns a generator whose keys consist of {@code name}, padding dashes and a number. Generators
+   * Returns a generator whose keys consist of {@code unpaddedPrefix}, padding dashes and a number. Generators
    * with different names produce different keys.
    */
-  static SessionKeyGenerator withPrefixPaddedToFixedLength(String name) {
-    return new SessionKeyGenerator(name + "-".repeat(LENGTH - 6 - name.length()));
+  static SessionKeyGenerator withPrefixPaddedToFixedLength(String unpaddedPrefix) {
+    return new SessionKeyGenerator(unpaddedPrefix + "-".repeat(LENGTH - 6 - unpaddedPrefix.length()));
   }
 
-  String key(int number) {
-    return prefix + number;
+  String key(int keyNumber) {
+    return prefix + keyNumber;
   }
 }

@@ -157,7 +157,7 @@ public final class SystemBench {
    * slow as real ones.
    */
   private static DaemonCluster clusterWithStandbySync(Path directory) {
-    return threeMemberSpec(directory).simulateRealPoundWriteCost().build();
+    return threeMemberSpec(directory).slowDownSessionWritesToMatchRealPound().build();
   }
 
   /**

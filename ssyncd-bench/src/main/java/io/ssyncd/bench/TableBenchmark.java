@@ -110,7 +110,7 @@ public class TableBenchmark {
       random.nextBytes(key);
       keys.add(Bytes.of(key));
     }
-    applyNewLeaderEntry();
+    applyLogEntryAnnouncingNewLeader();
     for (int from = 0; from < RECORDS; from += BATCH) {
       int first = from;
       applyBatchOfPuts(i -> keys.get(Math.min(first + i, RECORDS - 1)));
@@ -130,7 +130,7 @@ public class TableBenchmark {
     snapshot = writeSnapshot().toByteArray();
   }
 
-  private void applyNewLeaderEntry() {
+  private void applyLogEntryAnnouncingNewLeader() {
     epoch = ++index;
     sequence = 0;
     table.apply(epoch, EntryCodec.encode(new Entry.Open("lb1", new UUID(0, epoch))));

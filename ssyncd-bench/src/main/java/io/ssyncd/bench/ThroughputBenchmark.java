@@ -82,10 +82,10 @@ final class ThroughputBenchmark {
     }
   }
 
-  static void measureFdatasyncAndLoopbackLatency(Path directory, BenchmarkResults rounds)
+  static void measureFdatasyncAndLoopbackLatency(Path directory, BenchmarkResults results)
       throws IOException {
-    rounds.add("fdatasyncMs", MachineLatencyBaseline.measureFdatasync(directory).percentileMs(50));
-    rounds.add(
+    results.add("fdatasyncMs", MachineLatencyBaseline.measureFdatasync(directory).percentileMs(50));
+    results.add(
         "loopbackRoundTripMs", MachineLatencyBaseline.measureLoopbackRoundTrips().percentileMs(50));
   }
 

@@ -65,7 +65,7 @@ public final class XtRecentWriteBenchmark {
     try (RecentTablesFixture tables = RecentTablesFixture.create(TABLES)) {
       XtRecentWriteBenchmark rates =
           new XtRecentWriteBenchmark(
-              tables.directory(), tables.names(), RecentTablesFixture.ROWS_PER_TABLE);
+              tables.directory(), tables.tableNames(), RecentTablesFixture.ROWS_PER_TABLE);
       out.put("tables", TABLES).put("rowsEach", RecentTablesFixture.ROWS_PER_TABLE);
       for (int i = 0; i < WARM_UP_ROUNDS; i++) {
         tables.clear();

@@ -14,7 +14,7 @@ public final class SessionLocationText {
   /** Returns the session's listener and service, such as {@code port 443, service web}. */
   public static String describeListenerAndService(RecordView session) {
     String listener =
-        session.hasPort() ? "port " + session.port() : "listener #" + session.listenerIndex();
+        session.hasListenerPort() ? "port " + session.listenerPort() : "listener #" + session.listenerIndex();
     return listener
         + ", service "
         + serviceLabel(session)
@@ -38,7 +38,7 @@ public final class SessionLocationText {
     if (session.hasNftElementValue()) {
       return session.nftElementValue();
     }
-    String address = TerminalEscaper.decodeBytes(session.address());
+    String address = TerminalEscaper.decodeByteStringAsUtf8(session.address());
     if (session.hasBackendPort()) {
       return (address.contains(":") ? "[" + address + "]" : address) + ":" + session.backendPort();
     }

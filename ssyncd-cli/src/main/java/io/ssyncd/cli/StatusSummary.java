@@ -59,7 +59,7 @@ public final class StatusSummary {
     if (all == 0) {
       return NOT_IN_CLUSTER;
     }
-    if (status.inSync()) {
+    if (status.areAllMembersInSync()) {
       return all == 1 ? "this is the only member" : "all " + all + " members are in sync";
     }
     List<String> unreachable = new ArrayList<>();

@@ -38,7 +38,7 @@ public final class TerminalEscaper {
     StringBuilder out = new StringBuilder(latin1.length());
     int i = 0;
     while (i < latin1.length()) {
-      int length = Math.max(1, utf8Length(latin1, i));
+      int length = Math.max(1, multiByteUtf8SequenceLength(latin1, i));
       char first = latin1.charAt(i);
       boolean control =
           length == 1
@@ -60,8 +60,8 @@ public final class TerminalEscaper {
    * non-ASCII bytes become {@code \xNN}, which {@code ssyncdctl find} accepts. Control characters
    * are not escaped.
    */
-  public static String decodeBytes(String latin1) {
-    byte[] bytes = latin1.getBytes(StandardCharsets.ISO_8859_1);
+  public static String decodeByteStringAsUtf8(String byteString) {
+    byte[] bytes = byteString.getBytes(StandardCharsets.ISO_8859_1);
     try {
       return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
     } catch (CharacterCodingException e) {
@@ -77,17 +77,17 @@ public final class TerminalEscaper {
    * Returns the length of the multi-byte UTF-8 sequence at the given index, or 0 if none starts
    * there.
    */
-  private static int utf8Length(String bytes, int index) {
-    int first = bytes.charAt(index);
+  private static int multiByteUtf8SequenceLength(String byteString, int index) {
+    int first = byteString.charAt(index);
     int length =
         first >= 0xc2 && first < 0xe0
             ? 2
             : first >= 0xe0 && first < 0xf0 ? 3 : first >= 0xf0 && first < 0xf5 ? 4 : 0;
-    if (index + length > bytes.length()) {
+    if (index + length > byteString.length()) {
       return 0;
     }
     for (int k = index + 1; k < index + length; k++) {
-      if ((bytes.charAt(k) & 0xc0) != 0x80 || bytes.charAt(k) > 0xff) {
+      if ((byteString.charAt(k) & 0xc0) != 0x80 || byteString.charAt(k) > 0xff) {
         return 0;
       }
     }

@@ -50,10 +50,10 @@ public final class UsageErrorHandler implements IParameterExceptionHandler {
   }
 
   /** Returns the message for a word that is not a subcommand of {@code parent}. */
-  public static String unknownCommandMessage(String word, CommandSpec parent) {
+  public static String unknownCommandMessage(String typedCommand, CommandSpec parent) {
     return "unknown command "
-        + word
-        + formatSuggestion(SpellingSuggester.closestMatch(word, parent.subcommands().keySet()));
+        + typedCommand
+        + formatSuggestion(SpellingSuggester.closestMatch(typedCommand, parent.subcommands().keySet()));
   }
 
   private static String formatSuggestion(Optional<String> closestMatch) {

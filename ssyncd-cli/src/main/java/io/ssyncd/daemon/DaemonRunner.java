@@ -51,18 +51,18 @@ final class DaemonRunner {
    * Creates the daemon without starting it. Once running, the daemon renames its process to
    * "ssyncd", so that keepalived and scripts can detect it.
    *
-   * @param files reports unsafe file permissions as warnings in this member's status
+   * @param permissionMonitor reports unsafe file permissions as warnings in this member's status
    */
-  static DaemonRunner create(Settings settings, FilePermissionMonitor files) {
-    return new DaemonRunner(settings, files, /* setsProcessName= */ true);
+  static DaemonRunner create(Settings settings, FilePermissionMonitor permissionMonitor) {
+    return new DaemonRunner(settings, permissionMonitor, /* setsProcessName= */ true);
   }
 
   /**
    * Creates a daemon that does not rename its process to "ssyncd", so that keepalived does not
    * mistake it for the real daemon.
    */
-  static DaemonRunner createWithoutRenamingProcess(Settings settings, FilePermissionMonitor files) {
-    return new DaemonRunner(settings, files, /* setsProcessName= */ false);
+  static DaemonRunner createWithoutRenamingProcess(Settings settings, FilePermissionMonitor permissionMonitor) {
+    return new DaemonRunner(settings, permissionMonitor, /* setsProcessName= */ false);
   }
 
   private DaemonRunner(Settings settings, FilePermissionMonitor files, boolean setsProcessName) {
@@ -149,7 +149,7 @@ final class DaemonRunner {
         ProcessName.renameCurrentProcess("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
         markerProcess =
-            ProcessName.startChildWithDaemonNameOnOldKernel(System.getProperty("os.version"), link);
+            ProcessName.startChildNamedSsyncdIfKernelIsOld(System.getProperty("os.version"), link);
       }
       reload
           .registerComponentForConfigKeys(
@@ -160,7 +160,7 @@ final class DaemonRunner {
               ReloadableKeys.METRICS,
               (next, changed) -> restartMetricsServer(node, hooks, legacy, optionalServices))
           .registerComponentForConfigKeys(
-              ReloadableKeys.replicationKeyPattern(),
+              ReloadableKeys.reloadableReplicationKeysRegex(),
               (next, changed) ->
                   node.exchange(
                       next.node(), next.kinds(), new ReopenAfterReloadPredicate(changed)));
@@ -212,7 +212,7 @@ final class DaemonRunner {
     for (FileSet set : settings.files().orElse(List.of())) {
       boolean replicatedHere = set.isHeldBy(log.member(), log.self().witness());
       reload.registerComponentForConfigKeys(
-          ReloadableKeys.fileSetKeyPattern(set.name()),
+          ReloadableKeys.reloadableFileSetKeysRegex(set.name()),
           (next, changed) -> {
             // A member that does not replicate this file set has nothing to reconfigure. On such a
             // member, the reload succeeds without any effect.
@@ -285,7 +285,7 @@ final class DaemonRunner {
       InetSocketAddress listen = settings.metrics().get();
       StatusPageData overview = new StatusPageData(node, optionalServices.statusSections());
       List<MultiCollector> collectors = new ArrayList<>();
-      collectors.add(new HooksCollector(hooks::counts));
+      collectors.add(new HooksCollector(hooks::runCountsByEventAndResult));
       collectors.add(new StandbySyncCollector(node::followed));
       collectors.add(legacy.createMetricsCollector());
       optionalServices
@@ -297,7 +297,7 @@ final class DaemonRunner {
               new StatusPage(
                   listen.getHostString(),
                   overview::currentStatus,
-                  overview::currentChartValuesBySeries),
+                  overview::currentValueOfEachChartSeries),
               node::status,
               node::counters,
               node::logFigures,

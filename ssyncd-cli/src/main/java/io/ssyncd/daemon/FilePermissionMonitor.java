@@ -151,7 +151,7 @@ final class FilePermissionMonitor implements StatusPart {
         .forEach((on, run) -> files.put("hooks." + on.configKey(), run.get(0)));
     settings
         .files()
-        .ifPresent(sets -> sets.forEach(set -> addCheckAndReloadProgramsOfFileSet(set, files)));
+        .ifPresent(sets -> sets.forEach(set -> addPathsOfFileSetPrograms(set, files)));
     LogConfig cluster = settings.node().log();
     cluster.tls().ifPresent(tls -> files.put("cluster.tls.certificate", tls.certificate()));
     cluster.tls().ifPresent(tls -> files.put("cluster.tls.key", tls.key()));
@@ -162,20 +162,20 @@ final class FilePermissionMonitor implements StatusPart {
     return files;
   }
 
-  private static void addCheckAndReloadProgramsOfFileSet(FileSet set, Map<String, Object> files) {
+  private static void addPathsOfFileSetPrograms(FileSet set, Map<String, Object> pathsBySettingName) {
     String name = "files.sets." + set.name();
-    set.check().stream().limit(1).forEach(program -> files.put(name + ".check", program));
-    set.reload().stream().limit(1).forEach(program -> files.put(name + ".reload", program));
+    set.check().stream().limit(1).forEach(program -> pathsBySettingName.put(name + ".check", program));
+    set.reload().stream().limit(1).forEach(program -> pathsBySettingName.put(name + ".reload", program));
   }
 
-  private void addLoadBalancerAndKeepalivedFiles(Map<String, Object> files) {
-    settings.kinds().forEach(kind -> files.putAll(kind.files()));
+  private void addLoadBalancerAndKeepalivedFiles(Map<String, Object> pathsBySettingName) {
+    settings.kinds().forEach(kind -> pathsBySettingName.putAll(kind.files()));
     NodeConfig.Promotion promotion = settings.node().promotion();
     promotion
         .trackFile()
-        .ifPresent(file -> addFileAndDirectory(files, "promotion.track-file", file));
+        .ifPresent(file -> addFileAndDirectory(pathsBySettingName, "promotion.track-file", file));
     Optional<Path> fifo = promotion.following().notifyFifo();
-    fifo.ifPresent(file -> addFileAndDirectory(files, "promotion.notify-fifo", file));
+    fifo.ifPresent(file -> addFileAndDirectory(pathsBySettingName, "promotion.notify-fifo", file));
   }
 
   /**
@@ -183,8 +183,8 @@ final class FilePermissionMonitor implements StatusPart {
    * the file's directory, because any user who can write to the directory could create the file
    * first.
    */
-  private static void addFileAndDirectory(Map<String, Object> files, String name, Path file) {
-    files.put(name, file);
-    files.put("the directory of " + name, file.resolveSibling(""));
+  private static void addFileAndDirectory(Map<String, Object> pathsBySettingName, String settingName, Path file) {
+    pathsBySettingName.put(settingName, file);
+    pathsBySettingName.put("the directory of " + settingName, file.resolveSibling(""));
   }
 }

@@ -65,7 +65,7 @@ final class FreeDiskSpaceWaiter {
   /**
    * Updates the status message and returns whether the free space is still too low for a restart.
    */
-  private boolean updateStatusAndCheckSpaceStillLow() {
+  private boolean updateStatusAndReturnWhetherSpaceIsLow() {
     long bytes = freeBytes();
     statusMessage =
         String.format(
@@ -81,7 +81,7 @@ final class FreeDiskSpaceWaiter {
    */
   private long freeBytes() {
     try {
-      return space.measure().bytes();
+      return space.measure().freeBytes();
     } catch (IOException e) {
       log.warn("Cannot determine the free disk space in {}.", space.directory(), e);
       return Long.MAX_VALUE;
@@ -104,11 +104,11 @@ final class FreeDiskSpaceWaiter {
             () -> statusMessage,
             () -> stopRequest.complete(ExitCode.OK));
     try (ControlSockets socket = new ControlSockets(settings.control(), waiting)) {
-      boolean keepWaiting = updateStatusAndCheckSpaceStillLow();
+      boolean keepWaiting = updateStatusAndReturnWhetherSpaceIsLow();
       log.error("{}", statusMessage);
       socket.start();
       while (keepWaiting && !awaitStopRequestForOnePollInterval(stopRequest)) {
-        keepWaiting = updateStatusAndCheckSpaceStillLow();
+        keepWaiting = updateStatusAndReturnWhetherSpaceIsLow();
       }
     }
   }

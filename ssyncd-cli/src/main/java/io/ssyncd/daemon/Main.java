@@ -150,21 +150,21 @@ public final class Main implements Callable<Integer> {
   /**
    * Returns the options that apply only in pair mode (two members without a configuration file).
    */
-  public static List<OptionSpec> pairModeOptions(CommandSpec daemon) {
-    return Objects.requireNonNull(daemon.mixins().get("pair")).options();
+  public static List<OptionSpec> pairModeOptions(CommandSpec daemonCommand) {
+    return Objects.requireNonNull(daemonCommand.mixins().get("pair")).options();
   }
 
   /**
    * Returns the options that are not specific to pair mode (two members without a configuration
    * file).
    */
-  public static List<OptionSpec> optionsExcludingPairMode(CommandSpec daemon) {
-    List<OptionSpec> pair = pairModeOptions(daemon);
-    return daemon.options().stream().filter(option -> !pair.contains(option)).toList();
+  public static List<OptionSpec> optionsNotSpecificToPairMode(CommandSpec daemonCommand) {
+    List<OptionSpec> pair = pairModeOptions(daemonCommand);
+    return daemonCommand.options().stream().filter(option -> !pair.contains(option)).toList();
   }
 
   private static String renderOptionList(CommandLine.Help help) {
-    return help.optionListExcludingGroups(optionsExcludingPairMode(help.commandSpec()))
+    return help.optionListExcludingGroups(optionsNotSpecificToPairMode(help.commandSpec()))
         + help.createHeading(
             "%nPair mode (two members, no configuration file, flags of the C++ ssyncd):%n")
         + help.optionListExcludingGroups(pairModeOptions(help.commandSpec()));
@@ -289,14 +289,14 @@ public final class Main implements Callable<Integer> {
     }
   }
 
-  private static int reportStartFailure(int exit, String reason) {
+  private static int reportStartFailure(int exitCode, String reason) {
     logger().error("{}", reason);
     if (BackgroundLauncher.isBackgroundDaemonProcess()) {
       // This daemon was started in the background by "ssyncd -d". Also write the error to standard
       // error, so that the waiting parent process can show it to the operator.
       printError("ssyncd: " + reason);
     }
-    return exit;
+    return exitCode;
   }
 
   /** Prints one line to standard error, escaping any control characters. */

@@ -55,27 +55,27 @@ public final class ProcessName {
    * they do when a program starts. The child exits when this process exits.
    *
    * @param kernelRelease the kernel version, such as 5.10.0-28-amd64
-   * @param link the symbolic link to re-create and execute; its file name becomes the child's
+   * @param executableSymlink the symbolic link to re-create and execute; its file name becomes the child's
    *     process name
    * @return the child, or null if none is needed or its start failed, which is logged. The caller
    *     must keep the reference, or else the child exits.
    */
-  static @Nullable Process startChildWithDaemonNameOnOldKernel(String kernelRelease, Path link) {
+  static @Nullable Process startChildNamedSsyncdIfKernelIsOld(String kernelRelease, Path executableSymlink) {
     Matcher release = RELEASE.matcher(kernelRelease);
     if (!release.lookingAt()
         || kernelNotifiesOfProcessRenames(release.group(1), release.group(2))) {
       return null;
     }
     try {
-      if (Files.isSymbolicLink(link)) {
+      if (Files.isSymbolicLink(executableSymlink)) {
         // Replace a symbolic link that already exists at this path. The link is about to be
         // executed, and an existing one could point to an untrusted program.
-        Files.delete(link);
+        Files.delete(executableSymlink);
       }
-      Files.createSymbolicLink(link, Path.of("/bin/cat"));
+      Files.createSymbolicLink(executableSymlink, Path.of("/bin/cat"));
       // The link points to /bin/cat, which stays alive by waiting for input on a pipe from the
       // daemon. When the daemon dies, the pipe closes and cat exits.
-      return new ProcessLauncher(List.of(link.toString()))
+      return new ProcessLauncher(List.of(executableSymlink.toString()))
           .editEnvironment(Map::clear)
           .discardOutput()
           .start()

@@ -53,11 +53,11 @@ public final class ReloadHandler implements ControlHandler {
     /**
      * Applies changed settings.
      *
-     * @param next the complete new settings
-     * @param changed the changed keys that belong to this component
+     * @param newSettings the complete new settings
+     * @param changedKeys the changed keys that belong to this component
      * @throws IOException if the settings cannot be applied on this host
      */
-    void applyChanges(Settings next, SortedSet<String> changed) throws IOException;
+    void applyChanges(Settings newSettings, SortedSet<String> changedKeys) throws IOException;
   }
 
   /**

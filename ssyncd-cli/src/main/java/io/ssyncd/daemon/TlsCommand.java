@@ -167,13 +167,13 @@ final class TlsCommand implements Callable<Integer> {
   }
 
   private static void issueCertificates(
-      CommandLine line, Authority authority, Set<String> members, int days, Path directory)
+      CommandLine commandLine, Authority authority, Set<String> members, int validityDays, Path directory)
       throws IOException {
     int number = 0;
     for (String member : members) {
       number++;
       printProgress(
-          line,
+          commandLine,
           "Creating the key and certificate of "
               + member
               + " ("
@@ -181,14 +181,14 @@ final class TlsCommand implements Callable<Integer> {
               + " of "
               + members.size()
               + ").");
-      authority.issue(member, days, directory);
+      authority.issue(member, validityDays, directory);
     }
   }
 
   /** Prints a progress line and flushes it, because the following key generation takes seconds. */
-  private static void printProgress(CommandLine line, String step) {
-    line.getErr().println(step);
-    line.getErr().flush();
+  private static void printProgress(CommandLine commandLine, String step) {
+    commandLine.getErr().println(step);
+    commandLine.getErr().flush();
   }
 
   private interface IoAction {
@@ -205,11 +205,11 @@ final class TlsCommand implements Callable<Integer> {
     }
   }
 
-  private static Set<String> validateNames(CommandLine line, List<String> names) {
+  private static Set<String> validateNames(CommandLine commandLine, List<String> names) {
     for (String each : names) {
       if (!SettingsFile.isValidName(each)) {
         throw new CommandLine.ParameterException(
-            line,
+            commandLine,
             "\""
                 + each
                 + "\" is not a valid name. Use up to 63 letters, digits, dots and hyphens.");
@@ -218,14 +218,14 @@ final class TlsCommand implements Callable<Integer> {
     return new LinkedHashSet<>(names);
   }
 
-  private static void printSetupInstructions(PrintWriter out, Path dir, Set<String> names) {
-    out.println("Created in " + dir.toAbsolutePath() + ":");
+  private static void printSetupInstructions(PrintWriter out, Path certificateDirectory, Set<String> memberNames) {
+    out.println("Created in " + certificateDirectory.toAbsolutePath() + ":");
     out.println("  " + Authority.CERTIFICATE + "   copy to every member");
     out.println(
         "  "
             + Authority.KEY
             + "   do not copy; keep it secret, because it can certify new members");
-    printMemberFiles(out, names);
+    printMemberFiles(out, memberNames);
     out.println();
     out.println("Copy the files to /etc/ssyncd on each member.");
     out.println("Make each key file readable only by the daemon's user.");

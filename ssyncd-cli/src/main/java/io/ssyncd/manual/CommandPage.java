@@ -153,14 +153,14 @@ final class CommandPage {
     String text = String.join(" ", argument.description()).replace("%%", "%");
     String fallback = argument.defaultValue();
     return text.replace(
-        "${DEFAULT-VALUE}", fallback == null ? "" : stripEnvironmentLookup(fallback));
+        "${DEFAULT-VALUE}", fallback == null ? "" : replaceEnvLookupWithItsFallback(fallback));
   }
 
   /**
    * Reduces {@code ${env:NAME:-value}} to {@code value}, so that the page does not depend on the
    * build environment.
    */
-  private static String stripEnvironmentLookup(String defaultValue) {
+  private static String replaceEnvLookupWithItsFallback(String defaultValue) {
     return defaultValue.replaceFirst("^\\$\\{env:[^:}]*:-(.*)}$", "$1");
   }
 

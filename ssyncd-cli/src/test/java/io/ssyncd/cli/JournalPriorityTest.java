@@ -12,7 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class JournalPriorityTest {
   @Test
-  void addsThePriorityOnlyIfStandardErrorIsTheJournal(@TempDir Path dir) throws IOException {
+  void addsSyslogPriorityOnlyIfStandardErrorGoesToJournald(@TempDir Path dir) throws IOException {
     Path stream = Files.createFile(dir.resolve("stream"));
     String id =
         Files.getAttribute(stream, "unix:dev") + ":" + Files.getAttribute(stream, "unix:ino");

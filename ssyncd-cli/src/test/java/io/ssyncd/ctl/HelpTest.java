@@ -156,7 +156,7 @@ class HelpTest {
   }
 
   @Test
-  void everySummaryIsACompleteSentence() {
+  void helpSummaryOfEveryCommandIsACompleteSentence() {
     List<CommandSpec> commands = new ArrayList<>(leafCommands(Main.commandLine()));
     Main.commandLine().getSubcommands().values().forEach(c -> commands.add(c.getCommandSpec()));
     assertThat(commands)

@@ -114,7 +114,7 @@ public class ReloadHandlerTest {
    * applied again.
    */
   @Test
-  void reappliesFailedSettingWhenFileRevertsToOldValue() throws Exception {
+  void reappliesOldValueWhenConfigIsRevertedAfterFailedReload() throws Exception {
     write("hooks.timeout = 5 s, metrics.listen = \"127.0.0.1:1\"");
     assertThat(reload().exit).isEqualTo(ExitCode.REFUSED);
     write("hooks.timeout = 5 s");

@@ -57,10 +57,10 @@ public record Dataset(
    * Returns whether the configuration lists {@code path}, or one of its parent directories, in
    * {@link #unreplicatedPaths}.
    *
-   * @param directory the dataset's top directory, to which the configured paths are relative
+   * @param datasetRoot the dataset's top directory, to which the configured paths are relative
    */
-  public boolean isConfiguredAsUnreplicated(String directory, String path) {
+  public boolean isConfiguredAsUnreplicated(String datasetRoot, String path) {
     return unreplicatedPaths.stream()
-        .anyMatch(known -> (path + "/").startsWith(directory + "/" + known + "/"));
+        .anyMatch(known -> (path + "/").startsWith(datasetRoot + "/" + known + "/"));
   }
 }

@@ -114,7 +114,7 @@ public interface DatasetDriver {
    * @return the ZFS GUID or btrfs UUID that the writable dataset will have; see {@link
    *     #liveDatasetId}
    */
-  String prepareToPromoteReplica(GenerationName newest, long epoch) throws IOException;
+  String prepareToPromoteReplica(GenerationName newestSnapshot, long epoch) throws IOException;
 
   /**
    * Moves the dataset to the location that applications use, and verifies that it is accessible
@@ -134,11 +134,11 @@ public interface DatasetDriver {
   /**
    * Updates the local replica by pulling the named snapshot from another member.
    *
-   * @param from supplies the snapshot's data
+   * @param offer supplies the snapshot's data
    * @param epoch the number of the current leadership, used to name any conflicting data that is
    *     kept for the operator
    */
-  void pullSnapshot(GenerationName name, SnapshotOffer from, long epoch) throws IOException;
+  void pullSnapshot(GenerationName name, SnapshotOffer offer, long epoch) throws IOException;
 
   /**
    * Removes obsolete snapshots from replication without losing data.

@@ -21,10 +21,10 @@ public interface Datasets extends AutoCloseable {
    * snapshot. This member must be the leader.
    *
    * @param set the dataset's name
-   * @param force whether to start over if the dataset is already replicated; the other members then
+   * @param restartIfAlreadyStarted whether to start over if the dataset is already replicated; the other members then
    *     keep their old replicas as separate copies for the operator
    */
-  Generation startReplication(String set, boolean force) throws IOException;
+  Generation startReplication(String set, boolean restartIfAlreadyStarted) throws IOException;
 
   /**
    * Makes the leader take a snapshot of the named dataset now, if the data has changed. Returns the

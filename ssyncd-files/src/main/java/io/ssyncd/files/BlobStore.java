@@ -57,7 +57,7 @@ public interface BlobStore {
    * Sets the condition for throttling. While {@code isReplicatingSessions} returns true, this store
    * and the file set directories that use it limit their CPU and disk use.
    */
-  void throttleWhile(BooleanSupplier isReplicatingSessions);
+  void setThrottlingCondition(BooleanSupplier isReplicatingSessions);
 
   /** Deletes all blobs except the given ones. */
   void retainOnly(Collection<Hash> referenced) throws IOException;

@@ -6,14 +6,14 @@ package io.ssyncd.files;
  * copy.
  *
  * @param path the edited path, relative to the file set's directory
- * @param copy the path of the conflict copy, relative to that directory; empty if there is no copy
- * @param base the version that the directory held before, or 0 for none
- * @param version the version that overwrote the edit
+ * @param conflictCopyPath the path of the conflict copy, relative to that directory; empty if there is no copy
+ * @param previousVersion the version that the directory held before, or 0 for none
+ * @param overwritingVersion the version that overwrote the edit
  * @param undoneOwnerAndMode the owner and mode that the user had set, formatted by {@link
  *     UndoneChanges#describeOwnerAndMode}; empty if there is a copy
  */
 public record DisplacedEdit(
-    String path, String copy, Cause cause, long base, long version, String undoneOwnerAndMode) {
+    String path, String conflictCopyPath, Cause cause, long previousVersion, long overwritingVersion, String undoneOwnerAndMode) {
   /** Creates the record for an edit that has a conflict copy. */
   public DisplacedEdit(String path, String copy, Cause cause, long base, long version) {
     this(path, copy, cause, base, version, "");
@@ -59,6 +59,6 @@ public record DisplacedEdit(
 
   /** Returns the cause as a clause that can follow "because" in a message. */
   public String describeCause() {
-    return cause.format.replace("%d", Long.toString(version));
+    return cause.format.replace("%d", Long.toString(overwritingVersion));
   }
 }

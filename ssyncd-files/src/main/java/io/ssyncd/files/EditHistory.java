@@ -27,15 +27,15 @@ public final class EditHistory {
 
   /**
    * Adds the current content of each locally edited file to that file's history. Discards the
-   * history of files that equal the installed version, {@code base}.
+   * history of files that equal the installed version, {@code installedEntries}.
    */
-  public void recordDirectoryState(Map<String, TreeEntry> base, Map<String, TreeEntry> local) {
-    deleted.removeIf(path -> !base.containsKey(path) || base.get(path).equals(local.get(path)));
-    base.keySet().stream().filter(path -> !local.containsKey(path)).forEach(deleted::add);
-    historyByPath.keySet().removeIf(path -> !local.containsKey(path) && !base.containsKey(path));
-    historyByPath.forEach((path, seen) -> dropEditsUpToInstalledContent(base, path, seen));
-    for (TreeEntry entry : local.values()) {
-      if (ThreeWayMerge.hasSameContent(entry, base.get(entry.path()))) {
+  public void recordDirectoryState(Map<String, TreeEntry> installedEntries, Map<String, TreeEntry> localEntries) {
+    deleted.removeIf(path -> !installedEntries.containsKey(path) || installedEntries.get(path).equals(localEntries.get(path)));
+    installedEntries.keySet().stream().filter(path -> !localEntries.containsKey(path)).forEach(deleted::add);
+    historyByPath.keySet().removeIf(path -> !localEntries.containsKey(path) && !installedEntries.containsKey(path));
+    historyByPath.forEach((path, seen) -> trimHistoryThroughInstalledContent(installedEntries, path, seen));
+    for (TreeEntry entry : localEntries.values()) {
+      if (ThreeWayMerge.hasSameContent(entry, installedEntries.get(entry.path()))) {
         historyByPath.remove(entry.path());
         continue;
       }
@@ -53,10 +53,10 @@ public final class EditHistory {
    * removes that entry and all older ones. A later version that restores one of the removed
    * contents then counts as a new change.
    */
-  private static void dropEditsUpToInstalledContent(
-      Map<String, TreeEntry> base, String path, List<TreeEntry> observedEntries) {
+  private static void trimHistoryThroughInstalledContent(
+      Map<String, TreeEntry> installedEntries, String path, List<TreeEntry> observedEntries) {
     for (int at = observedEntries.size() - 1; at >= 0; at--) {
-      if (ThreeWayMerge.hasSameContent(observedEntries.get(at), base.get(path))) {
+      if (ThreeWayMerge.hasSameContent(observedEntries.get(at), installedEntries.get(path))) {
         observedEntries.subList(0, at + 1).clear();
         return;
       }

@@ -8,13 +8,13 @@ import org.jspecify.annotations.Nullable;
  *
  * @param set the set's configuration on this host
  * @param current the live version, or null if there is none
- * @param coming the version that is being staged, checked or reloaded, or null if there is none
+ * @param versionBeingRolledOut the version that is being staged, checked or reloaded, or null if there is none
  * @param members the status of each member, ordered by name
  */
 public record FileSetStatus(
     FileSet set,
     @Nullable FileSetVersion current,
-    @Nullable FileSetVersion coming,
+    @Nullable FileSetVersion versionBeingRolledOut,
     List<MemberCopyStatus> members) {
 
   public FileSetStatus {
@@ -27,19 +27,19 @@ public record FileSetStatus(
    * @param version the member's installed version, or 0 for none
    * @param digest the digest of the directory at its last scan, or null if the member has reported
    *     none
-   * @param equal whether the directory matches the current version and the {@code reload} command
+   * @param inSync whether the directory matches the current version and the {@code reload} command
    *     has run
-   * @param readMs when all files were last read, in milliseconds since 1970, or 0 for never
-   * @param text why the directory does not match, or empty
+   * @param lastFullScanMs when all files were last read, in milliseconds since 1970, or 0 for never
+   * @param mismatchReason why the directory does not match, or empty
    */
   public record MemberCopyStatus(
       String name,
       boolean reachable,
       long version,
       @Nullable Hash digest,
-      boolean equal,
-      long readMs,
-      String text) {
+      boolean inSync,
+      long lastFullScanMs,
+      String mismatchReason) {
     /** Returns the status of a member that has not reported on this file set. */
     public static MemberCopyStatus forMemberWithoutReport(String name, boolean reachable) {
       return new MemberCopyStatus(
@@ -47,7 +47,7 @@ public record FileSetStatus(
           reachable,
           0,
           null,
-          /* equal= */ false,
+          /* inSync= */ false,
           0,
           "the member has not reported the state of this file set");
     }

@@ -70,7 +70,7 @@ public interface LocalTree extends AutoCloseable {
   }
 
   /** Reads the live directory for an ad hoc query, without affecting when the next scan is due. */
-  Manifest readCurrentManifest() throws IOException, RefusedException;
+  Manifest readManifestOfLiveDirectory() throws IOException, RefusedException;
 
   /** Scans the live directory and returns its manifest. */
   Manifest scan(ScanDepth depth) throws IOException, RefusedException;
@@ -81,9 +81,9 @@ public interface LocalTree extends AutoCloseable {
    *
    * @param previousVersion the previous version; the directory is refused if more than half of its
    *     files are missing
-   * @param force whether to skip that safety check
+   * @param allowMassDeletion whether to skip that safety check
    */
-  Manifest prepareForPublishing(Manifest previousVersion, boolean force)
+  Manifest prepareForPublishing(Manifest previousVersion, boolean allowMassDeletion)
       throws IOException, RefusedException;
 
   /**
@@ -92,15 +92,15 @@ public interface LocalTree extends AutoCloseable {
    */
   default Manifest prepareLastScanForPublishing(Manifest previousVersion)
       throws IOException, RefusedException {
-    return prepareForPublishing(previousVersion, /* force= */ false);
+    return prepareForPublishing(previousVersion, /* allowMassDeletion= */ false);
   }
 
   /**
    * Prepares another directory for publishing, as if it were the live directory.
    *
-   * @param from an absolute path
+   * @param sourceDirectory an absolute path
    */
-  Manifest prepareForPublishing(Path from, Manifest before, boolean force)
+  Manifest prepareForPublishing(Path sourceDirectory, Manifest previousVersion, boolean allowMassDeletion)
       throws IOException, RefusedException;
 
   /**
@@ -146,9 +146,9 @@ public interface LocalTree extends AutoCloseable {
    * The backups are created from the blob store and listed in {@link #displacedEdits}. A change is
    * skipped if the directory still contains it, or if it already has a backup.
    *
-   * @param before the version on which {@code rolledBack} was based
+   * @param manifestBeforeChanges the version on which {@code rolledBack} was based
    */
-  void saveRolledBackChangesAsConflictCopies(long version, Manifest rolledBack, Manifest before)
+  void saveRolledBackChangesAsConflictCopies(long version, Manifest rolledBack, Manifest manifestBeforeChanges)
       throws IOException;
 
   /**
@@ -189,7 +189,7 @@ public interface LocalTree extends AutoCloseable {
    *
    * @return false if a copy is still open for writing; the caller must then retry
    */
-  boolean deleteConflictCopiesContainedIn(long version, Manifest rolledOutManifest)
+  boolean deleteConflictCopiesMatchingVersion(long version, Manifest rolledOutManifest)
       throws IOException;
 
   /**

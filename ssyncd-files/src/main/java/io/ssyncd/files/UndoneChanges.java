@@ -23,17 +23,17 @@ public final class UndoneChanges {
    * Finds the local deletions, owner changes and mode changes that installing a version has
    * reverted.
    *
-   * @param base the entries before the local changes
-   * @param edited the entries after the local changes
-   * @param result the entries after the installation
-   * @return each affected path, with a description of its state in {@code edited}
+   * @param beforeLocalEdits the entries before the local changes
+   * @param afterLocalEdits the entries after the local changes
+   * @param afterInstall the entries after the installation
+   * @return each affected path, with a description of its state in {@code afterLocalEdits}
    */
   public static SortedMap<String, String> findRevertedChanges(
-      Map<String, TreeEntry> base, Map<String, TreeEntry> edited, Map<String, TreeEntry> result) {
+      Map<String, TreeEntry> beforeLocalEdits, Map<String, TreeEntry> afterLocalEdits, Map<String, TreeEntry> afterInstall) {
     SortedMap<String, String> undone = new TreeMap<>();
-    for (TreeEntry now : result.values()) {
-      TreeEntry before = base.get(now.path());
-      TreeEntry wanted = edited.get(now.path());
+    for (TreeEntry now : afterInstall.values()) {
+      TreeEntry before = beforeLocalEdits.get(now.path());
+      TreeEntry wanted = afterLocalEdits.get(now.path());
       if (wanted == null
           ? before != null && before.type() == now.type()
           : isOwnerOrModeChangeLost(before, wanted, now)) {
@@ -48,24 +48,24 @@ public final class UndoneChanges {
   }
 
   private static boolean isOwnerOrModeChangeLost(
-      @Nullable TreeEntry before, TreeEntry wanted, TreeEntry now) {
-    if (wanted.type() != now.type()) {
+      @Nullable TreeEntry beforeLocalEdit, TreeEntry afterLocalEdit, TreeEntry afterInstall) {
+    if (afterLocalEdit.type() != afterInstall.type()) {
       return false;
     }
-    int lostBits = wanted.mode() ^ now.mode();
-    boolean lostOwner = !wanted.owner().equals(now.owner());
-    boolean lostGroup = !wanted.group().equals(now.group());
-    if (before == null || before.type() != wanted.type()) {
+    int lostBits = afterLocalEdit.mode() ^ afterInstall.mode();
+    boolean lostOwner = !afterLocalEdit.owner().equals(afterInstall.owner());
+    boolean lostGroup = !afterLocalEdit.group().equals(afterInstall.group());
+    if (beforeLocalEdit == null || beforeLocalEdit.type() != afterLocalEdit.type()) {
       // A user created this path locally. If the installation replaced its content, return false,
       // because the file's backup also preserves its owner and mode. Otherwise return whether the
       // installation changed its owner, group or mode. Ignore permissions that were removed from
       // group or others, because the three-way merge removes those deliberately.
-      return ThreeWayMerge.hasSameContent(wanted, now)
-          && (lostOwner || lostGroup || (lostBits & (OWNER_BITS | now.mode())) != 0);
+      return ThreeWayMerge.hasSameContent(afterLocalEdit, afterInstall)
+          && (lostOwner || lostGroup || (lostBits & (OWNER_BITS | afterInstall.mode())) != 0);
     }
-    return (lostBits & (before.mode() ^ wanted.mode())) != 0
-        || (lostOwner && !wanted.owner().equals(before.owner()))
-        || (lostGroup && !wanted.group().equals(before.group()));
+    return (lostBits & (beforeLocalEdit.mode() ^ afterLocalEdit.mode())) != 0
+        || (lostOwner && !afterLocalEdit.owner().equals(beforeLocalEdit.owner()))
+        || (lostGroup && !afterLocalEdit.group().equals(beforeLocalEdit.group()));
   }
 
   /**

@@ -216,15 +216,15 @@ public final class BatchBuilder {
     return EntryCodec.allocateEntry(forms, type, length);
   }
 
-  private static void writeMutation(Mutation mutation, int scopeIndex, ByteBuffer to) {
+  private static void writeMutation(Mutation mutation, int scopeIndex, ByteBuffer buffer) {
     if (mutation instanceof Mutation.Put put) {
-      to.put((byte) EntryCodec.PUT).putShort((short) scopeIndex);
-      RecordCodec.write(put.session(), to);
+      buffer.put((byte) EntryCodec.PUT).putShort((short) scopeIndex);
+      RecordCodec.write(put.session(), buffer);
     } else if (mutation instanceof Mutation.Delete delete) {
-      to.put((byte) EntryCodec.DELETE).putShort((short) scopeIndex);
-      RecordCodec.writeKey(delete.key(), to);
+      buffer.put((byte) EntryCodec.DELETE).putShort((short) scopeIndex);
+      RecordCodec.writeKey(delete.key(), buffer);
     } else {
-      to.put((byte) EntryCodec.CLEAR_SCOPE).putShort((short) scopeIndex);
+      buffer.put((byte) EntryCodec.CLEAR_SCOPE).putShort((short) scopeIndex);
     }
   }
 

@@ -285,11 +285,11 @@ public final class EntryCodec {
     return encode(command.request(), STOP_FEED, ((Entry.Operation.StopFeed) operation).feed());
   }
 
-  private static byte[] encode(UUID request, int operationCode, Feed feed) {
+  private static byte[] encode(UUID requestId, int operationCode, Feed feed) {
     byte[] name = encodeUtf8(feed.name());
     ByteBuffer to =
         allocateEntry(requiredFormatExtensions(feed.kind()), COMMAND, 16 + 2 + 1 + name.length);
-    putUuid(to, request);
+    putUuid(to, requestId);
     return putName(to.put((byte) operationCode).put((byte) feed.kind().code()), name).array();
   }
 

@@ -118,7 +118,7 @@ public final class HostClock {
           "This host's clock jumped {} ms {}. Session timestamps may be off by that amount.",
           Math.abs(jump),
           jump > 0 ? "forward" : "backward");
-      updateClockError();
+      updateOffsetFromClusterTime();
     }
     return wall;
   }
@@ -155,7 +155,7 @@ public final class HostClock {
   public synchronized void setPeerClocks(Collection<Long> offsetsFromMonotonicClockMs) {
     long before = aheadOfClusterTimeMillis();
     peerClockOffsetsMs = List.copyOf(offsetsFromMonotonicClockMs);
-    updateClockError();
+    updateOffsetFromClusterTime();
     if (before - errorMs >= LEAST_JUMP.toMillis()) {
       // The cluster time (the median of all members' clocks) has jumped forward. Record that like a
       // forward step of the local clock, because it also makes records appear older than they are.
@@ -171,11 +171,11 @@ public final class HostClock {
     }
   }
 
-  private void updateClockError() {
+  private void updateOffsetFromClusterTime() {
     long measured =
         peerClockOffsetsMs.isEmpty()
             ? -netBackwardStepMs()
-            : wallMinusMonotonicMs - medianMemberClockOffsetMs();
+            : wallMinusMonotonicMs - medianWallMinusMonotonicMs();
     // Update the offset between this host's clock and cluster time. An offset close to zero counts
     // as zero, and a small change of the offset is ignored, so that measurement jitter does not
     // shift record timestamps.
@@ -186,7 +186,7 @@ public final class HostClock {
     }
   }
 
-  private long medianMemberClockOffsetMs() {
+  private long medianWallMinusMonotonicMs() {
     List<Long> clocks = new ArrayList<>(peerClockOffsetsMs);
     clocks.add(wallMinusMonotonicMs);
     if (clocks.size() % 2 == 0) {

@@ -46,16 +46,16 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
   }
 
   /** Creates a member's readiness from the readiness that it reports for each resource. */
-  public static MemberReadiness of(Map<String, Readiness> subjects) {
-    return new MemberReadiness(new TreeMap<>(subjects), true);
+  public static MemberReadiness of(Map<String, Readiness> readinessByResource) {
+    return new MemberReadiness(new TreeMap<>(readinessByResource), true);
   }
 
   /**
    * Creates the readiness of a member that runs ssyncd 1.0.0 or earlier. Such a member sends no
    * readiness report, so the caller passes inferred values.
    */
-  public static MemberReadiness ofInferredValues(Map<String, Readiness> subjects) {
-    return new MemberReadiness(new TreeMap<>(subjects), /* reported= */ false);
+  public static MemberReadiness ofInferredValues(Map<String, Readiness> readinessByResource) {
+    return new MemberReadiness(new TreeMap<>(readinessByResource), /* reported= */ false);
   }
 
   /**

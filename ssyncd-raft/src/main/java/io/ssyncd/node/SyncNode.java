@@ -403,7 +403,7 @@ public final class SyncNode implements AutoCloseable {
    * as secret if this host does not know its service's session type. Never blocks.
    */
   public boolean isSecret(SessionKey key) {
-    return requireStarted().feeds.isSecret(key);
+    return requireStarted().feeds.mayContainSecret(key);
   }
 
   /** Returns the endpoint factories, one for each enabled record kind. */
@@ -448,7 +448,7 @@ public final class SyncNode implements AutoCloseable {
    * would stay leader. Never blocks.
    */
   public Optional<String> betterLeader() {
-    return Optional.ofNullable(requireStarted().transfers.betterPreparedSuccessor());
+    return Optional.ofNullable(requireStarted().transfers.preferredHandoverTarget());
   }
 
   /**

@@ -60,7 +60,7 @@ public enum Kind {
    * is set back. That holds for nftables elements, because their poller compensates for clock
    * steps.
    */
-  public boolean hasMonotonicTimes() {
+  public boolean hasMonotonicTimestamps() {
     return this == NFT;
   }
 

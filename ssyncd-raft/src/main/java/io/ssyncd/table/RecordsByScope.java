@@ -109,7 +109,7 @@ final class RecordsByScope {
   }
 
   /** Returns the record count and digest of each farm, table and map. */
-  SortedMap<Scope, MarkedScopes.Marked> summarizeScopes() {
+  SortedMap<Scope, MarkedScopes.Marked> recordCountsAndDigestsByScope() {
     SortedMap<Scope, MarkedScopes.Marked> marked = new TreeMap<>();
     stores()
         .forEach(

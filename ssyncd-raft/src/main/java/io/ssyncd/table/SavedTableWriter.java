@@ -54,7 +54,7 @@ public final class SavedTableWriter {
             countPoundAndXtRecentRecords(table, Kind::isProxy),
             countPoundAndXtRecentRecords(table, kind -> !kind.isProxy()),
             table.digest(),
-            countRecordsOfOptionalKinds(table));
+            countRecordsOfKindsBesidesHttpAndRecent(table));
     SavedTableWriter writer = new SavedTableWriter(target);
     writer.writeHeader(saved);
     for (Map.Entry<Scope, List<SessionRecord>> each : table.records().entrySet()) {
@@ -77,7 +77,7 @@ public final class SavedTableWriter {
         .sum();
   }
 
-  private static SortedMap<Kind, Long> countRecordsOfOptionalKinds(TableCopy table) {
+  private static SortedMap<Kind, Long> countRecordsOfKindsBesidesHttpAndRecent(TableCopy table) {
     SortedMap<Kind, Long> others = new TreeMap<>();
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll() && table.count(kind) > 0) {
@@ -117,20 +117,20 @@ public final class SavedTableWriter {
       RecordCodec.write(record, block);
       count++;
       if (block.position() >= SavedTable.BLOCK_BYTES || count == SavedTable.MAX_BLOCK_RECORDS) {
-        writeBlock(scope, count);
+        writeBufferedRecordsAsBlock(scope, count);
         count = 0;
       }
     }
     if (count > 0) {
-      writeBlock(scope, count);
+      writeBufferedRecordsAsBlock(scope, count);
     }
   }
 
-  private void writeBlock(Scope scope, int count) throws IOException {
+  private void writeBufferedRecordsAsBlock(Scope scope, int recordCount) throws IOException {
     to.writeByte(1);
     to.writeByte(scope.kind().code());
     writeName(scope.name());
-    to.writeShort(count);
+    to.writeShort(recordCount);
     to.write(block.array(), 0, block.position());
     block.clear();
     writeChecksum();

@@ -307,7 +307,7 @@ public final class SessionTable implements TableView, StateMachine {
   }
 
   @Override
-  public OptionalLong dropWatermarkMs(Scope scope) {
+  public OptionalLong clearedOrPurgedAtMs(Scope scope) {
     return withReadLock(s -> s.requests.lastClearOrPurgeMs(scope));
   }
 

@@ -127,9 +127,9 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
   }
 
-  private void writeDigestCheckpoints(Collection<TableMark> marks) throws IOException {
-    to.writeInt(marks.size());
-    for (TableMark mark : marks) {
+  private void writeDigestCheckpoints(Collection<TableMark> checkpoints) throws IOException {
+    to.writeInt(checkpoints.size());
+    for (TableMark mark : checkpoints) {
       writeUuid(mark.request());
       to.writeLong(mark.index());
       to.writeLong(Long.parseUnsignedLong(mark.digest(), 16));

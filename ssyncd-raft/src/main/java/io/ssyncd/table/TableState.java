@@ -74,7 +74,7 @@ final class TableState {
       return apply(batch);
     } else if (entry instanceof Entry.Open open) {
       return applyUnlessDuplicateRequest(
-          index, open.request(), () -> startEpoch(index, open.ingester()));
+          index, open.request(), () -> startLeadershipPeriod(index, open.ingester()));
     } else if (entry instanceof Entry.Command command) {
       return applyUnlessDuplicateRequest(
           index, command.request(), () -> execute(command.operation()));
@@ -166,10 +166,10 @@ final class TableState {
     return Outcome.APPLIED;
   }
 
-  private void startEpoch(long index, String newIngester) {
+  private void startLeadershipPeriod(long index, String leaderName) {
     epoch = index;
     sequence = 0;
-    ingester = newIngester;
+    ingester = leaderName;
   }
 
   private void execute(Entry.Operation operation) {
@@ -194,7 +194,7 @@ final class TableState {
       digestCheckpoints.removeFirst();
     }
     digestCheckpoints.addLast(new TableMark(request, index, TableDigest.toHex(digest())));
-    lastCheckpointSummary = new MarkedScopes(index, scopes.summarizeScopes());
+    lastCheckpointSummary = new MarkedScopes(index, scopes.recordCountsAndDigestsByScope());
   }
 
   /**

@@ -38,7 +38,7 @@ public interface TableView {
    * host's clock. The time is replicated, so it survives restarts and snapshots, unlike {@link
    * #droppedAtMs}.
    */
-  default OptionalLong dropWatermarkMs(Scope scope) {
+  default OptionalLong clearedOrPurgedAtMs(Scope scope) {
     return OptionalLong.empty();
   }
 
@@ -47,7 +47,7 @@ public interface TableView {
    * Such a record must not be replicated until its client uses it again.
    *
    * <p>A record is stale if its key is not in the replicated state and it has not been used since
-   * its last deletion ({@link #droppedAtMs}) or the last clear or purge ({@link #dropWatermarkMs}).
+   * its last deletion ({@link #droppedAtMs}) or the last clear or purge ({@link #clearedOrPurgedAtMs}).
    *
    * <p>Do not use this check for a session event that Pound has just sent. Pound rounds its times
    * down to whole seconds, so a new session could appear stale.
@@ -59,7 +59,7 @@ public interface TableView {
     long droppedMs =
         Math.max(
             droppedAtMs(key).orElse(Long.MIN_VALUE),
-            dropWatermarkMs(key.scope()).orElse(Long.MIN_VALUE));
+            clearedOrPurgedAtMs(key.scope()).orElse(Long.MIN_VALUE));
     return record.usedMs() <= droppedMs && get(key) == null;
   }
 

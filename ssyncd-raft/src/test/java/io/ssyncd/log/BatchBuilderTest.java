@@ -15,7 +15,7 @@ class BatchBuilderTest {
   private static final Bytes IPV6 = Bytes.of(new byte[16]);
 
   @Test
-  void theLongestRecordFitsIntoTheSmallestBatch() throws Exception {
+  void largestRecordFitsWithinMinimumBatchSizeLimit() throws Exception {
     BatchBuilder builder = new BatchBuilder(EntryCodec.MIN_BATCH_BYTES, 10);
     RecentKey key = new RecentKey("t".repeat(Scope.MAX_TABLE_BYTES), IPV6);
     Mutation longest = new Mutation.Put(new RecentEntry(key, 1, new long[RecentEntry.MAX_STAMPS]));
@@ -38,7 +38,7 @@ class BatchBuilderTest {
   }
 
   @Test
-  void encodesRepeatedScopeNameOnlyOnce() {
+  void encodesRepeatedTableNameOnlyOncePerBatch() {
     BatchBuilder builder = new BatchBuilder();
     Mutation clear = new Mutation.ClearScope(Scope.table("t".repeat(Scope.MAX_TABLE_BYTES)));
     builder.add(clear);

@@ -262,7 +262,7 @@ class EntryCodecTest {
   }
 
   @Test
-  void aNewerVersionAndAnUnknownTypeAreUnsupported() {
+  void reportsNewerFormatOrUnknownEntryTypeAsUnsupported() {
     byte[] newer = {3};
     byte[] unknown = {1, 9};
     byte[] otherKind = {2, 1, 100, 2};

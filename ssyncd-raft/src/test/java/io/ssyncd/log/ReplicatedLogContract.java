@@ -242,7 +242,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void cursorContinuesAtFirstRemainingEntryAfterCompaction() throws Exception {
+  void logCursorSkipsEntriesDeletedByCompaction() throws Exception {
     try (LogCluster cluster = cluster(1).startAll()) {
       Node node = cluster.leader();
       String large = "x".repeat(100_000);

@@ -76,7 +76,7 @@ class CrossKindWriteTest extends PromotionFixture {
   }
 
   @Test
-  void standbySyncWritesChangedFarmSessionsToRecentTables() throws Exception {
+  void standbyCopiesChangedPoundSessionsToXtRecent() throws Exception {
     cluster.materialise =
         new NodeConfig.Materialise(
             Set.of(Kind.RECENT), Map.of(), Map.of(Kind.RECENT, Duration.ofMillis(20)), 100);

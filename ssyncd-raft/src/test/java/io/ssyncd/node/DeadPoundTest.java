@@ -77,7 +77,7 @@ class DeadPoundTest {
    * no clients.
    */
   @Test
-  void leaderWithDeadPoundKeepsLeadershipWithoutTrackFile() throws Exception {
+  void leaderWithDeadPoundStaysLeaderIfItCannotMoveVip() throws Exception {
     cluster = new TestCluster(directory, "a", "b");
     cluster.usesTrackFile = false;
     cluster.startAll();

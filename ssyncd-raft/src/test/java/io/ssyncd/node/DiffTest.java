@@ -128,7 +128,7 @@ class DiffTest {
   }
 
   @Test
-  void treatsKeysOfUnknownFarmAsSecret() {
+  void treatsSessionKeysOfUnconfiguredFarmAsSecret() {
     assertThat(cluster.node("a").isSecret(ScriptedEndpoint.session("f1", "k", 1).key())).isFalse();
     assertThat(cluster.node("a").isSecret(ScriptedEndpoint.session("f9", "k", 1).key())).isTrue();
   }

@@ -65,7 +65,7 @@ class FirstLeaderTest {
 
   /** On a busy host, the first poll of Pound can take several seconds. */
   @Test
-  void vipHolderKeepsPriorityWhileFirstPoundPollIsPending() throws Exception {
+  void vipHolderKeepsVrrpPriorityWhileConnectingToPound() throws Exception {
     cluster.hosts.get("a").prepare(F1).connecting = true;
     cluster.addresses.get("a").add(vip);
     cluster.log.refuseTransfers(true);
@@ -131,7 +131,7 @@ class FirstLeaderTest {
    */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void emptyMemberWithoutQuorumDoesNotClaimVip(boolean allMembersStarted) throws Exception {
+  void memberWithoutSessionsOrQuorumDoesNotClaimVip(boolean allMembersStarted) throws Exception {
     cluster.deadline = Duration.ofMillis(50);
     if (allMembersStarted) {
       cluster.start("a");

@@ -98,7 +98,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void refusedRecordsCountAsStandbySyncLag() throws Exception {
+  void standbyReportsLagWhileKernelRejectsXtRecentEntries() throws Exception {
     startWithLeaderA();
     await().atMost(AWAIT_TIMEOUT).until(() -> recentEndpoint("b").count("wrote") > 0);
     recentEndpoint("b").refusal = Reason.TABLE_FULL;
@@ -147,7 +147,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void promotionRewritesNoSessionsIfStandbyPoundIsUpToDate() throws Exception {
+  void newLeaderRewritesNoSessionsIfItsPoundIsUpToDate() throws Exception {
     startWithLeaderA();
     for (int i = 0; i < 50; i++) {
       cluster.farmEndpoint("a").putRecord(session("k" + i, 1));
@@ -184,7 +184,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void onlyTheTablesThatChangedAreWritten() throws Exception {
+  void standbyWritesOnlyXtRecentTablesThatChanged() throws Exception {
     startWithLeaderA();
     recentEndpoint("a").putRecord(entry("T", 1, 5));
     recentEndpoint("a").putRecord(entry("U", 1, 5));
@@ -377,7 +377,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void failedWriteWarnsAndIsRetriedAsFullWrite() throws Exception {
+  void standbyWarnsAndRewritesAllTablesAfterFailedWrite() throws Exception {
     startWithLeaderA();
     recentEndpoint("a").putRecord(entry("T", 1, 5));
     awaitLocalRecordCount("b", Feed.RECENT, 1);
@@ -394,7 +394,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void followerWithoutQuorumWritesNothing() throws Exception {
+  void followerWithoutQuorumWritesNoSessionsToPound() throws Exception {
     startWithLeaderA();
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     awaitLocalRecordCount("c", F1, 1);

@@ -22,7 +22,7 @@ class HostClockTest {
   }
 
   @Test
-  void followsWallClockWhenNeverStepped() {
+  void matchesSystemClockIfSystemClockNeverJumps() {
     advance(HOUR);
     assertThat(clock.wasSetForwardWithin(10 * HOUR)).isFalse();
     assertThat(clock.behindMillis()).isZero();
@@ -69,7 +69,7 @@ class HostClockTest {
   }
 
   @Test
-  void backwardClockStepOverOneDayIsNotReportedAsLag() {
+  void doesNotReportClockAsBehindIfSetBackMoreThanOneDay() {
     wallOffsetMs -= 25 * HOUR;
     assertThat(clock.behindMillis()).isZero();
   }

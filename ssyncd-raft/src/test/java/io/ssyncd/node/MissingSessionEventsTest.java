@@ -57,7 +57,7 @@ class MissingSessionEventsTest {
   }
 
   @Test
-  void memberWithoutPoundOrSessionEventsIsNotChosenAsSuccessor() throws Exception {
+  void handoverSkipsMembersWhosePoundIsDownOrSendsNoEvents() throws Exception {
     start("a", "b", "c", "d");
     cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.farmEndpoint("d").unreachable = true;
@@ -164,7 +164,7 @@ class MissingSessionEventsTest {
    * clients in between.
    */
   @Test
-  void refusesHandoverToMemberThatCannotServe() throws Exception {
+  void refusesHandoverToMemberWhosePoundIsUnreachable() throws Exception {
     start("a", "b");
     cluster.farmEndpoint("b").unreachable = true;
     cluster.electAndAwaitIngest("a");

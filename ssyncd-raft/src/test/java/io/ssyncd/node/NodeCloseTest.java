@@ -62,7 +62,7 @@ class NodeCloseTest {
   }
 
   @Test
-  void closeInterruptsPromotionWrite() throws Exception {
+  void closeInterruptsNewLeadersSessionRestore() throws Exception {
     cluster.hosts.get("a").prepare(F1).gate = new CountDownLatch(1);
     cluster.startAll();
     cluster.log.elect("a");
@@ -150,7 +150,7 @@ class NodeCloseTest {
   }
 
   @Test
-  void logHaltStopsIngestAndRaisesWarning() throws Exception {
+  void leaderStopsReplicatingAndWarnsWhenRaftLogFails() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     cluster.logs.get("a").halt("the disk is full");

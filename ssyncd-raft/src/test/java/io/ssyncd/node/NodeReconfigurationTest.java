@@ -18,7 +18,7 @@ class NodeReconfigurationTest extends PromotionFixture {
   }
 
   @Test
-  void reloadReopensChangedFarmAndIngestsAddedFarm() throws Exception {
+  void configReloadReopensChangedFarmAndReplicatesNewFarm() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.feeds = List.of(F1, F2);
     reloadConfig("a", true);

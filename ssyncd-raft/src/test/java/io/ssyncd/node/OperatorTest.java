@@ -128,7 +128,7 @@ class OperatorTest {
   }
 
   @Test
-  void manualWriteWithoutQuorumRequiresLastKnownOption() throws Exception {
+  void manualRestoreWithoutQuorumRequiresOptInToStaleState() throws Exception {
     startLeaderWithTwoSessions();
     WriteRequest dryRun = new WriteRequest(Set.of(Kind.HTTP), null, true, true, false);
     await().atMost(AWAIT_TIMEOUT).until(() -> write("b", dryRun).stateAgeMs() < 60_000);
@@ -155,7 +155,7 @@ class OperatorTest {
    * records.
    */
   @Test
-  void writingOnlySomeRecordsWithoutQuorumDoesNotRaiseVrrpPriority() throws Exception {
+  void partialRestoreWithoutQuorumDoesNotRaiseVrrpPriority() throws Exception {
     cluster.deadline = Duration.ofMillis(300);
     startLeaderWithTwoSessions();
     cluster.log.isolate("b");
@@ -178,7 +178,7 @@ class OperatorTest {
    * Without a snapshot or a leader, the member cannot know which of its log entries are committed.
    */
   @Test
-  void memberWithoutSnapshotRefusesLastKnownStateWrite() throws Exception {
+  void refusesManualRestoreWithoutLeaderOrLocalSnapshot() throws Exception {
     cluster.start("a");
     await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.node("a").status().feeds().isEmpty());
     WriteRequest all = new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false);
@@ -232,7 +232,7 @@ class OperatorTest {
   }
 
   @Test
-  void manualWriteAndPromotionWriteNeverOverlap() throws Exception {
+  void newLeadersRestoreWaitsForRunningManualRestore() throws Exception {
     startLeaderWithTwoSessions();
     CountDownLatch gate = new CountDownLatch(1);
     cluster.farmEndpoint("b").gate = gate;
@@ -249,7 +249,7 @@ class OperatorTest {
   }
 
   @Test
-  void startingFarmReplicationConnectsAllMembersButOnlyLeaderReplicates() throws Exception {
+  void startedFarmIsOpenedOnAllMembersButReplicatedByLeader() throws Exception {
     startLeaderWithTwoSessions();
     cluster.node("b").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
     for (String name : List.of("a", "b", "c")) {
@@ -297,7 +297,7 @@ class OperatorTest {
   }
 
   @Test
-  void failureOfFeedStartedLaterDoesNotStopLeaderIngest() throws Exception {
+  void leaderKeepsReplicatingIfAddedFarmIsUnreachable() throws Exception {
     startLeaderWithTwoSessions();
     for (ScriptedEndpoint.Host host : cluster.hosts.values()) {
       host.prepare(F2).unreachable = true;
@@ -312,7 +312,7 @@ class OperatorTest {
   }
 
   @Test
-  void feedThatCannotBeOpenedWarnsWithoutStoppingOthers() throws Exception {
+  void farmThatCannotBeOpenedRaisesWarningButOthersReplicate() throws Exception {
     cluster.hosts.get("a").refused = F2;
     startLeaderWithTwoSessions();
     cluster.node("a").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
@@ -367,7 +367,7 @@ class OperatorTest {
   }
 
   @Test
-  void restartedMemberDoesNotReplayOldClearsOnItsProxy() throws Exception {
+  void restartedMemberDoesNotRepeatOldClearCommandOnPound() throws Exception {
     startLeaderWithTwoSessions();
     clear("a");
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("c").count("clear") == 1);

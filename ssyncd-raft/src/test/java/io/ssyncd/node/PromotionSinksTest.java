@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
  */
 class PromotionSinksTest extends PromotionFixture {
   @Test
-  void failingSinkIsRetriedAndDelaysPromotion() throws Exception {
+  void newLeaderRetriesFailedRestoreBeforeReplicating() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.startAll();
     setPoundUnreachableOnAllMembers(true);
@@ -43,7 +43,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void afterPromotionDeadlineLeaderReplicatesOnlyRestoredFarms() throws Exception {
+  void leaderReplicatesOnlyRestoredFarmsAfterRestoreTimeout() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.deadline = Duration.ofMillis(300);
     cluster.startAll();
@@ -67,7 +67,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void leaderStaysInWritingStateAfterDeadlineIfAllSinksFail() throws Exception {
+  void leaderDoesNotReplicateAfterTimeoutIfNoFarmIsRestored() throws Exception {
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();
     setPoundUnreachableOnAllMembers(true);
@@ -78,7 +78,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void leaderWithOneUnreachablePoundStopsReplicatingUntilQuorumReturns() throws Exception {
+  void leaderWithOneFailedFarmPausesReplicationWithoutQuorum() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();
@@ -137,7 +137,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void refusedRecordsDoNotBlockPromotion() throws Exception {
+  void newLeaderReplicatesEvenIfPoundRejectsSomeSessions() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").refusals = 2;
     cluster.electAndAwaitIngest("b");
@@ -148,7 +148,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void warnsAboutRefusedRecordsUntilTheyAreCleared() throws Exception {
+  void warnsAboutSessionsPoundRejectedUntilOperatorClearsThem() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").refusals = 2;
     cluster.electAndAwaitIngest("b");
@@ -161,7 +161,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void clearsSinkWarningsWhenLeaderBecomesFollower() throws Exception {
+  void clearsRestoreWarningsWhenLeaderBecomesFollower() throws Exception {
     cluster.feeds = List.of(F1, F2);
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").refusals = 2;
@@ -183,7 +183,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void leaderMissingRequiredRecordsIsDegraded() throws Exception {
+  void leaderLowersVrrpPriorityIfOutdatedPoundRejectsSessions() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").refusals = 2;
     cluster.farmEndpoint("b").refusal = Reason.UNKNOWN_BACKEND;

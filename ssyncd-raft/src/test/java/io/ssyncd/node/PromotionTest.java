@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 class PromotionTest extends PromotionFixture {
   @Test
-  void theLeaderWritesBeforeItIngests() throws Exception {
+  void newLeaderRestoresSessionsToPoundBeforeReplicating() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.electAndAwaitIngest("b");
     ScriptedEndpoint pound = cluster.farmEndpoint("b");
@@ -46,7 +46,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void newerLocalSessionsWinWhenIngestStarts() throws Exception {
+  void newLeadersNewerSessionsReplaceReplicatedOnes() throws Exception {
     startWithSessionsOnLeaderA(1);
     cluster.farmEndpoint("b").putRecord(session("k0", 9_000));
     cluster.farmEndpoint("b").putRecord(session("own", 9_000));
@@ -123,7 +123,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void deposedLeaderAbortsPromotionWrite() throws Exception {
+  void deposedLeaderAbortsRestoringSessionsToPound() throws Exception {
     startWithSessionsOnLeaderA(10);
     cluster.farmEndpoint("b").midWriteGate = new CountDownLatch(1);
     cluster.log.elect("b");
@@ -137,7 +137,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void promotionWriteStopsOnQuorumLossWithoutNewLeader() throws Exception {
+  void isolatedLeaderStopsRestoringSessionsUntilQuorumReturns() throws Exception {
     startWithSessionsOnLeaderA(10);
     CountDownLatch gate = new CountDownLatch(1);
     cluster.farmEndpoint("b").midWriteGate = gate;
@@ -305,7 +305,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderRecoversSessionsOfBatchMissingFromLog() throws Exception {
+  void leaderResendsSessionsIfAcknowledgedBatchWasLost() throws Exception {
     startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.acknowledgeWithoutCommitting("a", 1);
@@ -320,7 +320,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderKeepsReplicatingAfterUnexpectedBatchCommits() throws Exception {
+  void leaderKeepsReplicatingAfterBatchItNeverSentCommits() throws Exception {
     startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.commit(
@@ -333,7 +333,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderResumesReplicatingAfterFollowerClaimsWriteAccess() throws Exception {
+  void leaderResumesReplicatingAfterFollowerAnnouncesLeadership() throws Exception {
     startWithSessionsOnLeaderA(1);
     cluster.log.commit(EntryCodec.encode(new Entry.Open("b", UUID.randomUUID())));
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("start") == 2);

@@ -128,7 +128,7 @@ class QuorumLossRecoveryTest {
   }
 
   @Test
-  void deposedLeaderReclaimsLeadershipToCommitItsSessions() throws Exception {
+  void formerLeaderRequestsLeadershipToCommitUnreplicatedSessions() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");

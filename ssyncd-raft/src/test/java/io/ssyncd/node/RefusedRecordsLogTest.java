@@ -26,7 +26,7 @@ class RefusedRecordsLogTest extends PromotionFixture {
   }
 
   @Test
-  void warnsAgainOnlyAfterTheRefusalClearedOrItsCauseChanged() throws Exception {
+  void logsRejectedSessionsAgainOnlyAfterRecoveryOrNewCause() throws Exception {
     startWithSessionsOnLeaderA(3);
     try (CapturedLog log = CapturedLog.startCapturing(SinkHealth.class)) {
       writeOnB(2, Reason.UNKNOWN_BACKEND);

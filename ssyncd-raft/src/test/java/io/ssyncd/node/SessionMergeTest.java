@@ -160,7 +160,7 @@ class SessionMergeTest {
 
   /** NAT rules keep serving clients whose ARP cache still points to the former VIP holder. */
   @Test
-  void aKernelRecordThatIsCreatedAfterTheVipLeftIsForwarded() throws Exception {
+  void formerVipHolderForwardsNewXtRecentEntryToLeader() throws Exception {
     startWithVipOnB();
     ScriptedEndpoint kernel = cluster.endpoint("b", Feed.RECENT);
     until(() -> kernel.standby != null);
@@ -277,7 +277,7 @@ class SessionMergeTest {
 
   /** The leader moves sessions to labelled keys as soon as all members support labels. */
   @Test
-  void leaderWritesForwardedSessionEvenIfItsKeyChanges() throws Exception {
+  void forwardedSessionReachesLeadersPoundDespiteKeyFormatChange() throws Exception {
     startLedByA();
     ScriptedEndpoint pound = cluster.farmEndpoint("a");
     HttpSession first = session("first", 5);

@@ -35,7 +35,7 @@ class UnwrittenRecordsTest extends PromotionFixture {
   }
 
   @Test
-  void allMembersWarnAboutRecordsOfAStoppedFeedUntilItRestarts() throws Exception {
+  void allMembersWarnWhileFarmWithSessionsHasReplicationStopped() throws Exception {
     cluster.feeds = List.of(F1, F2);
     leadWithSession();
     assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isFalse();
@@ -58,7 +58,7 @@ class UnwrittenRecordsTest extends PromotionFixture {
   }
 
   @Test
-  void warnsAboutRecordsOfAKindExcludedFromPromotion() throws Exception {
+  void warnsIfPoundSessionsExistButTheirRestoreIsDisabled() throws Exception {
     cluster.order = List.of(Kind.RECENT);
     leadWithSession();
     cluster.electAndAwaitIngest("b");
@@ -68,7 +68,7 @@ class UnwrittenRecordsTest extends PromotionFixture {
 
   @Test
   @Tag("long")
-  void doesNotWarnIfPoundSessionsAreRestoredOnlyToXtRecent() throws Exception {
+  void doesNotWarnIfPoundSessionsAreCopiedToXtRecentInstead() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.RECENT);
     leadWithSession();

@@ -50,7 +50,7 @@ class DropWatermarkTest {
   }
 
   @Test
-  void purgedSessionStillCountsAsStaleAfterSnapshotLoad() throws IOException {
+  void recognisesSessionsOlderThanPurgeAfterSnapshotLoad() throws IOException {
     watermark(Kind.HTTP, SHOP, AT_MS);
 
     SessionTable restarted = fromSnapshot();
@@ -61,7 +61,7 @@ class DropWatermarkTest {
   }
 
   @Test
-  void sessionStillInReplicatedStateIsNotStaleAfterPurge() {
+  void replicatedSessionIsNotMistakenForPurgedSession() {
     apply(new Entry.Open("lb1", UUID.randomUUID()));
     apply(new Entry.Batch("lb1", index, 1, List.of(new Mutation.Put(session("shop", AT_MS - 9)))));
     watermark(Kind.HTTP, SHOP, AT_MS);
@@ -75,9 +75,9 @@ class DropWatermarkTest {
     watermark(Kind.HTTP, SHOP, AT_MS);
     watermark(Kind.HTTP, null, AT_MS + 1);
 
-    assertThat(table.dropWatermarkMs(SHOP)).hasValue(AT_MS + 2);
-    assertThat(table.dropWatermarkMs(Scope.farm("blog"))).hasValue(AT_MS + 1);
-    assertThat(table.dropWatermarkMs(Scope.table("shop"))).isEmpty();
+    assertThat(table.clearedOrPurgedAtMs(SHOP)).hasValue(AT_MS + 2);
+    assertThat(table.clearedOrPurgedAtMs(Scope.farm("blog"))).hasValue(AT_MS + 1);
+    assertThat(table.clearedOrPurgedAtMs(Scope.table("shop"))).isEmpty();
   }
 
   @Test
@@ -87,10 +87,10 @@ class DropWatermarkTest {
     for (int i = 1; i < AppliedRequests.MAX_REQUESTS; i++) {
       apply(new Entry.Open("lb1", UUID.randomUUID()));
     }
-    assertThat(table.dropWatermarkMs(SHOP)).hasValue(AT_MS);
-    assertThat(fromSnapshot().dropWatermarkMs(SHOP)).hasValue(AT_MS);
+    assertThat(table.clearedOrPurgedAtMs(SHOP)).hasValue(AT_MS);
+    assertThat(fromSnapshot().clearedOrPurgedAtMs(SHOP)).hasValue(AT_MS);
 
     apply(new Entry.Open("lb1", UUID.randomUUID()));
-    assertThat(table.dropWatermarkMs(SHOP)).isEmpty();
+    assertThat(table.clearedOrPurgedAtMs(SHOP)).isEmpty();
   }
 }

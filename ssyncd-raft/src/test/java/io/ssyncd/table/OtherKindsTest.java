@@ -117,7 +117,7 @@ class OtherKindsTest {
   }
 
   @Test
-  void missingStateMachineFailsWithItsIdInTheMessage() throws Exception {
+  void errorNamesIdOfMissingPlugInStateMachine() throws Exception {
     SessionTable without = new SessionTable();
     assertThatThrownBy(() -> without.apply(1, serviceEntry(1)))
         .isInstanceOf(UnsupportedEntryException.class)

@@ -72,7 +72,7 @@ class SessionTableTest {
   }
 
   @Test
-  void countsSessionsByServiceAndReturnsStableRecordLists() {
+  void countsSessionsByServiceAndKeepsReturnedListsUnchanged() {
     openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a", "b"));
     HttpSession other =

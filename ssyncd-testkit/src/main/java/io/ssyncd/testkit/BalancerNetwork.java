@@ -63,7 +63,7 @@ public final class BalancerNetwork implements AutoCloseable {
    * Connects this process's network namespace to the bridge and gives it the addresses. The process
    * should run in a private namespace ({@code unshare -n}).
    */
-  public void connectThisJvmToBridge(Iterable<String> addresses)
+  public void connectTestProcessToBridge(Iterable<String> addresses)
       throws IOException, InterruptedException {
     String pid = Long.toString(ProcessHandle.current().pid());
     bridge.run("ip", "link", "add", "port0", "type", "veth", "peer", "name", "eth0", "netns", pid);

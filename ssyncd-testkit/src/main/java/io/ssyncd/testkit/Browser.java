@@ -102,7 +102,7 @@ public final class Browser implements AutoCloseable {
   }
 
   /** Sets the viewport size in pixels and the preferred colour scheme. */
-  public void setViewport(int width, int height, boolean dark) {
+  public void setViewport(int width, int height, boolean darkMode) {
     JsonNode unused =
         callDevToolsMethod(
             "Emulation.setDeviceMetricsOverride",
@@ -115,7 +115,7 @@ public final class Browser implements AutoCloseable {
         .putArray("features")
         .addObject()
         .put("name", "prefers-color-scheme")
-        .put("value", dark ? "dark" : "light");
+        .put("value", darkMode ? "dark" : "light");
     unused = callDevToolsMethod("Emulation.setEmulatedMedia", media);
   }
 
@@ -156,15 +156,15 @@ public final class Browser implements AutoCloseable {
   }
 
   /** Presses and releases a non-printing key, such as {@code Tab}. */
-  public void pressKey(String key, int code) {
+  public void pressKey(String keyName, int windowsVirtualKeyCode) {
     for (String what : List.of("rawKeyDown", "keyUp")) {
       JsonNode unused =
           callDevToolsMethod(
               "Input.dispatchKeyEvent",
               jsonObject("type", what)
-                  .put("key", key)
-                  .put("code", key)
-                  .put("windowsVirtualKeyCode", code));
+                  .put("key", keyName)
+                  .put("code", keyName)
+                  .put("windowsVirtualKeyCode", windowsVirtualKeyCode));
     }
   }
 

@@ -116,7 +116,7 @@ public final class ClientNetwork implements AutoCloseable {
    *
    * @param directory the directory in which the script is created
    */
-  public Path writeConntrackWrapper(Path directory) throws IOException {
+  public Path writeScriptToRunConntrackOnBalancer(Path directory) throws IOException {
     Path script = directory.resolve("conntrack-of-" + balancer.name());
     Files.writeString(
         script, "#!/bin/sh\nexec ip netns exec " + balancer.name() + " conntrack \"$@\"\n");

@@ -62,8 +62,8 @@ public final class ClusterSpec {
   /**
    * Sets the members listed in one member's configuration file. By default all members are listed.
    */
-  public ClusterSpec setMemberListInConfigOf(String member, String... members) {
-    configuredMembers.put(member, List.of(members));
+  public ClusterSpec setMemberListInConfigOf(String configOwner, String... listedMembers) {
+    configuredMembers.put(configOwner, List.of(listedMembers));
     return this;
   }
 
@@ -78,12 +78,12 @@ public final class ClusterSpec {
   /**
    * Adds a Pound farm to every member's configuration.
    *
-   * @param spec see {@link Farm#ofSpec}; for example, {@code 2x300} is one service with 2 backends
+   * @param farmSpec see {@link Farm#ofSpec}; for example, {@code 2x300} is one service with 2 backends
    *     and a TTL of 300 s
    */
-  public ClusterSpec addFarm(String name, String spec) {
+  public ClusterSpec addFarm(String name, String farmSpec) {
     try {
-      return addFarm(Farm.ofSpec(name, spec));
+      return addFarm(Farm.ofSpec(name, farmSpec));
     } catch (PoundCfgException e) {
       throw new IllegalArgumentException(e);
     }
@@ -128,7 +128,7 @@ public final class ClusterSpec {
   }
 
   /** Makes each session write to a simulated Pound as slow as in the real Pound. */
-  public ClusterSpec simulateRealPoundWriteCost() {
+  public ClusterSpec slowDownSessionWritesToMatchRealPound() {
     slowPounds = true;
     return this;
   }

@@ -36,12 +36,12 @@ public final class ControlCall {
   /**
    * A response from the control socket.
    *
-   * @param exit the exit code chosen by the daemon
+   * @param exitCode the exit code chosen by the daemon
    * @param items the list items that the daemon streamed before its result
    * @param result the command's result; an empty object after an error
    * @param error the error message, or null on success
    */
-  public record Reply(int exit, List<JsonNode> items, JsonNode result, @Nullable String error) {}
+  public record Reply(int exitCode, List<JsonNode> items, JsonNode result, @Nullable String error) {}
 
   /** Returns a request that contains only the command name. The caller adds the arguments. */
   public static ObjectNode newRequest(String commandName) {

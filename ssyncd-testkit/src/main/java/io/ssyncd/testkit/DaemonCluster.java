@@ -173,7 +173,7 @@ public final class DaemonCluster implements AutoCloseable {
    * <p>A Pound can stop sending events when its daemon is killed, and resumes only after a restart.
    * If that has happened on every member, the test could not replicate any new session.
    */
-  public void restartPoundIfNoPoundSendsEvents(DaemonMember killedMember) {
+  public void restartPoundIfAllStoppedSendingEvents(DaemonMember killedMember) {
     killedMember
         .pounds()
         .forEach(
@@ -234,7 +234,7 @@ public final class DaemonCluster implements AutoCloseable {
 
   /** Waits until all running members have the same applied index, record counts and digest. */
   public JsonNode awaitConvergence() {
-    return await("equal counts and digests at one index", () -> statusIfConverged(statuses()));
+    return await("equal counts and digests at one index", () -> firstStatusIfAllMembersHaveSameState(statuses()));
   }
 
   /**
@@ -253,11 +253,11 @@ public final class DaemonCluster implements AutoCloseable {
     return await(
         count + " records of " + kind + " " + scope + " in all equal tables",
         () ->
-            statusIfConverged(statuses())
+            firstStatusIfAllMembersHaveSameState(statuses())
                 .filter(s -> s.path("sessions").path(kind).path(scope).asInt() == count));
   }
 
-  private Optional<JsonNode> statusIfConverged(List<JsonNode> statuses) {
+  private Optional<JsonNode> firstStatusIfAllMembersHaveSameState(List<JsonNode> statuses) {
     boolean all = statuses.size() == runningMembers().size() && !statuses.isEmpty();
     long different =
         statuses.stream()

@@ -106,8 +106,8 @@ public final class DataHost implements AutoCloseable {
   /**
    * Creates a host with a btrfs file system of the given size, at least 128 MiB, in a sparse file.
    */
-  public static DataHost createWithBtrfs(Path dir, long bytes) {
-    return start(dir.toAbsolutePath(), bytes, BTRFS);
+  public static DataHost createWithBtrfs(Path dir, long sizeBytes) {
+    return start(dir.toAbsolutePath(), sizeBytes, BTRFS);
   }
 
   /** Creates a host from a copy of a disk image that {@link #saveBtrfsImage} wrote. */
@@ -143,11 +143,11 @@ public final class DataHost implements AutoCloseable {
   }
 
   /** Creates a host with a ZFS pool of the given size, at least 128 MiB, in a sparse file. */
-  public static DataHost createWithZfs(Path dir, long bytes) {
-    return start(dir.toAbsolutePath(), bytes, ZFS);
+  public static DataHost createWithZfs(Path dir, long sizeBytes) {
+    return start(dir.toAbsolutePath(), sizeBytes, ZFS);
   }
 
-  private static DataHost start(Path dir, long bytes, String mountScript) {
+  private static DataHost start(Path dir, long sizeBytes, String mountScript) {
     try {
       Path mount = Files.createDirectories(dir.resolve("mnt"));
       Path log = dir.resolve("host.log");
@@ -156,7 +156,7 @@ public final class DataHost implements AutoCloseable {
               "unshare", "-m", "sh", "-c", HOLDER.formatted(mountScript), "data-host");
       builder
           .command()
-          .addAll(List.of(dir.resolve("disk").toString(), mount.toString(), Long.toString(bytes)));
+          .addAll(List.of(dir.resolve("disk").toString(), mount.toString(), Long.toString(sizeBytes)));
       builder.environment().put("PATH", PATH);
       Process holder = builder.redirectError(log.toFile()).start();
       if (holder.inputReader(StandardCharsets.UTF_8).readLine() == null) {

@@ -23,18 +23,18 @@ public final class ExternalCommand {
   /**
    * The exit code and output of a finished program.
    *
-   * @param exit the exit code
-   * @param out standard output, decoded as ISO-8859-1 because session keys are arbitrary bytes
-   * @param err standard error, decoded in the same way
+   * @param exitCode the exit code
+   * @param stdout standard output, decoded as ISO-8859-1 because session keys are arbitrary bytes
+   * @param stderr standard error, decoded in the same way
    */
-  public record Result(int exit, String out, String err) {
+  public record Result(int exitCode, String stdout, String stderr) {
     /**
      * Returns this result if the exit code is 0. Otherwise throws an {@link AssertionError} with
      * the output.
      */
     public Result assertSuccess() {
-      if (exit != 0) {
-        throw new AssertionError("exit code " + exit + "\n" + out + err);
+      if (exitCode != 0) {
+        throw new AssertionError("exit code " + exitCode + "\n" + stdout + stderr);
       }
       return this;
     }

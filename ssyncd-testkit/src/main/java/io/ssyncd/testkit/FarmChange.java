@@ -19,14 +19,14 @@ import java.util.stream.Stream;
  * @param name the name of the test case and its farm
  * @param before the initial configuration of all balancers
  * @param after the edited configuration
- * @param restarted which Pounds are restarted once all balancers have the edited file
+ * @param poundsToRestart which Pounds are restarted once all balancers have the edited file
  */
-public record FarmChange(String name, Farm before, Farm after, RestartedPounds restarted) {
+public record FarmChange(String name, Farm before, Farm after, PoundsToRestart poundsToRestart) {
   /**
    * Selects which members' Pounds the test restarts after it edits pound.cfg and before it triggers
    * a failover.
    */
-  public enum RestartedPounds {
+  public enum PoundsToRestart {
     /** The test neither rewrites pound.cfg nor restarts any Pound. */
     UNTOUCHED,
     NOBODY,
@@ -117,35 +117,35 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
       this.firstPort = firstPort;
       this.network = network;
       List<Service> services = createServicePerSessionType(1);
-      addTestCase("nothing-changed", services, all -> all, RestartedPounds.UNTOUCHED);
-      addTestCase("touched", services, all -> all, RestartedPounds.NOBODY);
-      addTestCase("changed-not-restarted", services, this::prependService, RestartedPounds.NOBODY);
-      addTestCase("service-first", services, this::prependService, RestartedPounds.STANDBYS);
+      addTestCase("nothing-changed", services, all -> all, PoundsToRestart.UNTOUCHED);
+      addTestCase("touched", services, all -> all, PoundsToRestart.NOBODY);
+      addTestCase("changed-not-restarted", services, this::prependNewService, PoundsToRestart.NOBODY);
+      addTestCase("service-first", services, this::prependNewService, PoundsToRestart.STANDBYS);
       addTestCase(
-          "services-swapped", services, TestCaseBuilder::reversedCopy, RestartedPounds.STANDBYS);
+          "services-swapped", services, TestCaseBuilder::reversedCopy, PoundsToRestart.STANDBYS);
       addTestCase(
           "unnamed-swapped",
           removeServiceNames(services),
           TestCaseBuilder::reversedCopy,
-          RestartedPounds.STANDBYS);
+          PoundsToRestart.STANDBYS);
       addTestCase(
           "backend-first",
           services,
-          all -> mapBackends(all, this::prependBackend),
-          RestartedPounds.STANDBYS);
+          all -> changeBackendsOfEachService(all, this::prependBackend),
+          PoundsToRestart.STANDBYS);
       addTestCase(
           "backend-out",
           services,
-          all -> mapBackends(all, TestCaseBuilder::dropFirstBackend),
-          RestartedPounds.STANDBYS);
+          all -> changeBackendsOfEachService(all, TestCaseBuilder::dropFirstBackend),
+          PoundsToRestart.STANDBYS);
       addTestCase(
           "shared-address",
           createServicePerSessionType(0),
-          all -> mapBackends(all, TestCaseBuilder::reversedCopy),
-          RestartedPounds.STANDBYS);
+          all -> changeBackendsOfEachService(all, TestCaseBuilder::reversedCopy),
+          PoundsToRestart.STANDBYS);
       addTestCase(
-          "leader-restarted", services, this::prependServiceAndBackend, RestartedPounds.LEADER);
-      addTestCase("all-restarted", services, this::prependServiceAndBackend, RestartedPounds.ALL);
+          "leader-restarted", services, this::prependServiceAndBackend, PoundsToRestart.LEADER);
+      addTestCase("all-restarted", services, this::prependServiceAndBackend, PoundsToRestart.ALL);
       List<Service> global =
           List.of(
               createService(
@@ -155,34 +155,34 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
                   GLOBAL_SERVICE_FIRST_HOST,
                   1));
       addTestCase(
-          "global-service", services, global, this::prependService, RestartedPounds.STANDBYS);
+          "global-service", services, global, this::prependNewService, PoundsToRestart.STANDBYS);
     }
 
     private void addTestCase(
         String name,
-        List<Service> before,
+        List<Service> initialServices,
         UnaryOperator<List<Service>> change,
-        RestartedPounds restarted) {
-      addTestCase(name, before, List.of(), change, restarted);
+        PoundsToRestart poundsToRestart) {
+      addTestCase(name, initialServices, List.of(), change, poundsToRestart);
     }
 
     private void addTestCase(
         String name,
-        List<Service> before,
-        List<Service> globals,
+        List<Service> initialServices,
+        List<Service> globalServices,
         UnaryOperator<List<Service>> change,
-        RestartedPounds restarted) {
+        PoundsToRestart poundsToRestart) {
       all.add(
           new FarmChange(
               name,
-              createFarm(name, before, globals),
-              createFarm(name, change.apply(before), globals),
-              restarted));
+              createFarm(name, initialServices, globalServices),
+              createFarm(name, change.apply(initialServices), globalServices),
+              poundsToRestart));
     }
 
-    private Farm createFarm(String name, List<Service> services, List<Service> globals) {
+    private Farm createFarm(String name, List<Service> services, List<Service> globalServices) {
       int port = firstPort + all.size();
-      return new Farm(name, List.of(new Farm.Listener(address, port, services)), globals);
+      return new Farm(name, List.of(new Farm.Listener(address, port, services)), globalServices);
     }
 
     /**
@@ -201,20 +201,20 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
     }
 
     private Service createService(
-        String name, SimulatorSessionType type, int portOffset, int backendAddressIncrement) {
-      return createService(name, type, portOffset, FIRST_BACKEND_HOST, backendAddressIncrement);
+        String name, SimulatorSessionType type, int backendPortOffset, int backendAddressIncrement) {
+      return createService(name, type, backendPortOffset, FIRST_BACKEND_HOST, backendAddressIncrement);
     }
 
     private Service createService(
         String name,
         SimulatorSessionType type,
-        int portOffset,
-        int firstAddressOctet,
+        int backendPortOffset,
+        int lastOctetOfFirstBackend,
         int backendAddressIncrement) {
       List<Backend> backends = new ArrayList<>();
       for (int b = 0; b < BACKENDS; b++) {
         backends.add(
-            createBackend(firstAddressOctet + b * backendAddressIncrement, portOffset + b));
+            createBackend(lastOctetOfFirstBackend + b * backendAddressIncrement, backendPortOffset + b));
       }
       String id = type.needsId() ? "client" : "";
       return new Service(name, type, id, TTL_SECONDS, backends, null, "/" + name + "/");
@@ -224,14 +224,14 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
       return Backend.of(network + lastAddressOctet, FIRST_BACKEND_PORT + portOffset);
     }
 
-    private List<Service> prependService(List<Service> services) {
+    private List<Service> prependNewService(List<Service> services) {
       List<Service> more = new ArrayList<>(services);
       more.add(0, createService("api", SimulatorSessionType.HEADER, ADDED_SERVICE_PORT_OFFSET, 1));
       return more;
     }
 
     private List<Service> prependServiceAndBackend(List<Service> services) {
-      return prependService(mapBackends(services, this::prependBackend));
+      return prependNewService(changeBackendsOfEachService(services, this::prependBackend));
     }
 
     private List<Backend> prependBackend(List<Backend> backends) {
@@ -251,9 +251,9 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
       return all;
     }
 
-    private static List<Service> mapBackends(
-        List<Service> all, UnaryOperator<List<Backend>> change) {
-      return all.stream()
+    private static List<Service> changeBackendsOfEachService(
+        List<Service> services, UnaryOperator<List<Backend>> change) {
+      return services.stream()
           .map(one -> copyService(one, one.name(), change.apply(one.backends())))
           .toList();
     }

@@ -40,7 +40,7 @@ public final class KeepalivedExample {
    * Returns the text of the example keepalived.conf. Its real-time scheduling settings are omitted
    * if this process lacks {@code CAP_SYS_RESOURCE}.
    */
-  public String text() {
+  public String configText() {
     return example;
   }
 
@@ -84,7 +84,7 @@ public final class KeepalivedExample {
    * under it. If the member's Pound simulator is started with this path, keepalived can tell it
    * apart from other Java processes.
    */
-  public static Path createPoundExecutableLink(DaemonMember member) throws IOException {
+  public static Path createJavaLinkForPoundSimulator(DaemonMember member) throws IOException {
     return createJavaHomeLink(Path.of(member.directory() + "-pound")).resolve("bin/java");
   }
 
@@ -134,9 +134,9 @@ public final class KeepalivedExample {
    * a member that is not ready only gets a lower VRRP priority. This matches the ssyncd setting
    * {@code promotion.gate = priority}.
    */
-  public static String adaptTrackFileToLowerVrrpPriority(String example) {
+  public static String lowerVrrpPriorityWhenNotReady(String keepalivedConfig) {
     return replaceRequired(
-        replaceRequired(example, " init_file -254\n", " init_file 0\n"),
+        replaceRequired(keepalivedConfig, " init_file -254\n", " init_file 0\n"),
         " weight 0\n",
         " weight -150\n");
   }
@@ -164,8 +164,8 @@ public final class KeepalivedExample {
     return example.replace(installed, "script \"" + copy + " ");
   }
 
-  private static String formatTrackProcessConfig(String java) {
-    return " process \"" + java + "/bin/java\"\n    full_command\n";
+  private static String formatTrackProcessConfig(String javaHome) {
+    return " process \"" + javaHome + "/bin/java\"\n    full_command\n";
   }
 
   private static String replaceRequired(String text, String before, String after) {

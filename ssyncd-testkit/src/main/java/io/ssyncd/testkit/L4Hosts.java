@@ -57,8 +57,8 @@ final class L4Hosts {
   }
 
   /** Runs the backends or the clients, depending on the first argument. */
-  public static void main(String... role) throws IOException {
-    if (role[0].equals(BACKENDS)) {
+  public static void main(String... args) throws IOException {
+    if (args[0].equals(BACKENDS)) {
       runBackends();
     } else {
       runClients();
@@ -95,11 +95,11 @@ final class L4Hosts {
     }
   }
 
-  private static String queryServer(String client, String server) {
+  private static String queryServer(String clientAddress, String serverAddress) {
     try (Socket socket = new Socket()) {
       socket.setSoTimeout(TIMEOUT_MS);
-      socket.bind(new InetSocketAddress(InetAddress.getByName(client), 0));
-      InetAddress address = InetAddress.getByName(server);
+      socket.bind(new InetSocketAddress(InetAddress.getByName(clientAddress), 0));
+      InetAddress address = InetAddress.getByName(serverAddress);
       socket.connect(new InetSocketAddress(address, VIRTUAL_PORT), TIMEOUT_MS);
       return new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
     } catch (IOException e) {

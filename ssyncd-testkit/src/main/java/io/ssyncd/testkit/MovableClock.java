@@ -34,16 +34,16 @@ final class MovableClock {
 
   /** Returns why the clock's preload library could not be compiled, or empty if it is available. */
   static Optional<String> unavailableReason() {
-    return PreloadLibrary.BUILT.problem();
+    return PreloadLibrary.BUILT.compileError();
   }
 
   /**
    * Creates a clock that initially shows the real time.
    *
-   * @param offset the file to create for the clock's offset
+   * @param offsetFile the file to create for the clock's offset
    */
-  static MovableClock create(Path offset) {
-    MovableClock made = new MovableClock(offset);
+  static MovableClock create(Path offsetFile) {
+    MovableClock made = new MovableClock(offsetFile);
     made.writeOffset();
     return made;
   }
@@ -52,7 +52,7 @@ final class MovableClock {
   Map<String, String> environment() {
     PreloadLibrary built = PreloadLibrary.BUILT;
     built
-        .problem()
+        .compileError()
         .ifPresent(
             why -> {
               throw new IllegalStateException("no movable clock: " + why);
@@ -78,7 +78,7 @@ final class MovableClock {
   }
 
   /** The compiled preload library, or the error that prevented its compilation. */
-  private record PreloadLibrary(Path file, Optional<String> problem) {
+  private record PreloadLibrary(Path file, Optional<String> compileError) {
     static final PreloadLibrary BUILT = build();
 
     private static PreloadLibrary build() {
@@ -99,7 +99,7 @@ final class MovableClock {
             ExternalCommand.run(
                 List.of("env", "gcc", "-O2", "-shared", "-fPIC", "-o", "" + library, "" + source));
         return new PreloadLibrary(
-            library, compiled.exit() == 0 ? Optional.empty() : Optional.of(compiled.err().strip()));
+            library, compiled.exitCode() == 0 ? Optional.empty() : Optional.of(compiled.stderr().strip()));
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }

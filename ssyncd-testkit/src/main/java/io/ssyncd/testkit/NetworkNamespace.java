@@ -41,7 +41,7 @@ public final class NetworkNamespace implements AutoCloseable {
       Process holder =
           new ProcessBuilder("ip", "netns", "exec", name, "cat").redirectErrorStream(true).start();
       NetworkNamespace created = new NetworkNamespace(name, holder);
-      created.awaitProcessThatKeepsNamespaceOpen();
+      created.waitUntilProcessHoldsNamespaceOpen();
       created.run("ip", "link", "set", "lo", "up");
       return created;
     } catch (IOException | InterruptedException | RuntimeException e) {
@@ -230,7 +230,7 @@ public final class NetworkNamespace implements AutoCloseable {
    * Waits until {@code ip netns exec} has entered the namespace and started the process that keeps
    * it open.
    */
-  private void awaitProcessThatKeepsNamespaceOpen() throws IOException {
+  private void waitUntilProcessHoldsNamespaceOpen() throws IOException {
     Path ours = Files.readSymbolicLink(Path.of("/proc/self/ns/net"));
     org.awaitility.Awaitility.await("a process in namespace " + name)
         .atMost(10, TimeUnit.SECONDS)
@@ -243,9 +243,9 @@ public final class NetworkNamespace implements AutoCloseable {
     }
   }
 
-  private boolean hasHolderProcessEnteredNamespace(Path ownNamespace) throws IOException {
+  private boolean hasHolderProcessEnteredNamespace(Path testJvmNamespace) throws IOException {
     Path process = Path.of("/proc", Long.toString(pid()));
-    return !Files.readSymbolicLink(process.resolve("ns").resolve("net")).equals(ownNamespace)
+    return !Files.readSymbolicLink(process.resolve("ns").resolve("net")).equals(testJvmNamespace)
         && Files.readString(process.resolve("comm")).startsWith("cat");
   }
 

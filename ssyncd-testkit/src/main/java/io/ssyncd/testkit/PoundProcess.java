@@ -77,7 +77,7 @@ public interface PoundProcess extends AutoCloseable {
    * Simulates a backend failure, after which Pound deletes the backend's sessions. The backend must
    * have at least one session.
    */
-  void killBackend(int listener, int service, int backend) throws IOException;
+  void simulateBackendFailure(int listener, int service, int backend) throws IOException;
 
   /**
    * Lists the sessions without using the session socket. A real Pound does not report last access

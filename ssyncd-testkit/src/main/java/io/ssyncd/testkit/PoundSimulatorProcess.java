@@ -169,9 +169,9 @@ public final class PoundSimulatorProcess implements PoundProcess {
     return runCommand("digest");
   }
 
-  /** Simulates requests with {@code count} different session keys, spread over the services. */
-  public void generateTraffic(int count, String prefix) throws IOException {
-    runCommand("traffic " + count + " " + prefix);
+  /** Simulates requests with {@code sessionCount} different session keys, spread over the services. */
+  public void generateTraffic(int sessionCount, String keyPrefix) throws IOException {
+    runCommand("traffic " + sessionCount + " " + keyPrefix);
   }
 
   /** Deletes expired sessions now and returns their number. */
@@ -266,7 +266,7 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   @Override
-  public void killBackend(int listener, int service, int backend) throws IOException {
+  public void simulateBackendFailure(int listener, int service, int backend) throws IOException {
     runCommand("killbackend " + listener + " " + service + " " + backend);
   }
 

@@ -201,13 +201,13 @@ public final class RealPound implements PoundProcess {
    * Returns Pound's new worker process once the session and control sockets exist, or empty until
    * then.
    */
-  private Optional<ProcessHandle> findListeningWorker(long previousPid) throws IOException {
+  private Optional<ProcessHandle> findListeningWorker(long previousWorkerPid) throws IOException {
     if (!process.isAlive()) {
       throw new IllegalStateException("Pound did not start: " + log());
     }
     boolean socketsExist = Files.exists(socket()) && Files.exists(directory.resolve("pound.ctl"));
     return socketsExist
-        ? process.children().filter(child -> child.pid() != previousPid).findFirst()
+        ? process.children().filter(child -> child.pid() != previousWorkerPid).findFirst()
         : Optional.empty();
   }
 
@@ -274,7 +274,7 @@ public final class RealPound implements PoundProcess {
   }
 
   @Override
-  public void killBackend(int listener, int service, int backend) throws IOException {
+  public void simulateBackendFailure(int listener, int service, int backend) throws IOException {
     Session session =
         sessions().stream()
             .filter(

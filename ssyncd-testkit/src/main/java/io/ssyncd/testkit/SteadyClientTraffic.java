@@ -32,20 +32,20 @@ public final class SteadyClientTraffic {
 
   /**
    * Starts traffic at every running Pound. The session keys start with the prefix that {@link
-   * #keyPrefix} returns.
+   * #currentSessionKeyPrefix} returns.
    */
   public void start() {
     for (DaemonMember member : cluster.members()) {
       if (member.pound(farm).isAlive()) {
         membersWithTraffic.add(member.name());
         rounds.merge(member.name(), 1, Integer::sum);
-        sendRateCommand(member, perSecond, LONGER_THAN_ANY_TEST_SECONDS, keyPrefix(member));
+        sendRateCommand(member, perSecond, LONGER_THAN_ANY_TEST_SECONDS, currentSessionKeyPrefix(member));
       }
     }
   }
 
   /** Returns the session key prefix of the traffic most recently started at the member's Pound. */
-  public String keyPrefix(DaemonMember member) {
+  public String currentSessionKeyPrefix(DaemonMember member) {
     return member.name() + "-" + rounds.getOrDefault(member.name(), 0) + "-";
   }
 
@@ -59,7 +59,7 @@ public final class SteadyClientTraffic {
     if (membersWithTraffic.remove(member.name()) && member.pound(farm).isAlive()) {
       // Stop the traffic by replacing it: the Pound simulator's "rate" command cancels the previous
       // one. With a duration of zero, the new command makes only one request.
-      sendRateCommand(member, 10_000, 0, "last-of-" + keyPrefix(member));
+      sendRateCommand(member, 10_000, 0, "last-of-" + currentSessionKeyPrefix(member));
       member.pound(farm).runSimulatorCommand("wait");
     }
   }

@@ -35,9 +35,9 @@ public final class WatchStream implements AutoCloseable {
      * Called on the reader thread for each added or updated session.
      *
      * @param key the session's key
-     * @param nanos the {@link System#nanoTime} at which this process read the event
+     * @param receivedAtNanos the {@link System#nanoTime} at which this process read the event
      */
-    void onPut(String key, long nanos);
+    void onPut(String key, long receivedAtNanos);
   }
 
   private WatchStream(SocketChannel channel) {

@@ -143,7 +143,7 @@ abstract class ConnectionsContract extends PoundConformance {
   }
 
   @Test
-  void syncClientThatDoesNotReadBlocksHttpTraffic() throws IOException {
+  void poundBlocksHttpTrafficWhileItsSessionEventsAreNotRead() throws IOException {
     SyncClient client = subscribeToEvents();
     Thread traffic = startBackgroundTraffic(600);
     awaitTrafficBlocked();

@@ -144,7 +144,7 @@ abstract class PoundConformance {
     SyncClient client = connect();
     for (byte[] piece : pieces) {
       // The pause lets Pound read each piece before the next one arrives.
-      if (!client.sendAndCheckOpen(piece, Duration.ofMillis(100))) {
+      if (!client.sendAndCheckConnectionStaysOpen(piece, Duration.ofMillis(100))) {
         break;
       }
     }

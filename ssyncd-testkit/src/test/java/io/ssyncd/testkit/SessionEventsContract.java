@@ -131,7 +131,7 @@ abstract class SessionEventsContract extends PoundConformance {
     pound.addSession(1, 1, encodeSessionKey("c"), 1);
     frames(client, 3);
 
-    pound.killBackend(1, 1, 0);
+    pound.simulateBackendFailure(1, 1, 0);
 
     Awaitility.await()
         .atMost(TIMEOUT)

@@ -146,7 +146,7 @@ class SimulatorCapturedBytesTest {
   }
 
   @Test
-  void ignoresLegacyMasterToBackupFrames() throws IOException {
+  void ignoresFramesThatLegacyMasterSendsToItsBackup() throws IOException {
     // A legacy master sends CLEAR, ADD, UPDATE and DELETE frames to its backup. Pound ignores all
     // four.
     pound.addSession(0, 0, PoundProcess.encodeSessionKey("alpha"), 1);

@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Specifies how both the real Pound and the simulator handle WRITE frames and other requests. */
 abstract class WritesContract extends PoundConformance {
   @Test
-  void dumpedContentFieldIsTheBackendAddress() throws IOException {
+  void poundDumpsEachSessionWithItsBackendAddress() throws IOException {
     List<SyncFrame> dump =
         writeAndDump(
             SyncFrame.concat(
@@ -64,7 +64,7 @@ abstract class WritesContract extends PoundConformance {
 
   @ParameterizedTest
   @ValueSource(ints = {24, 40, 56, 248})
-  void poundAppendsGarbageToUnterminatedKeyThatFillsItsAllocation(int size) throws IOException {
+  void poundCorruptsUnterminatedKeyIfMallocAddsNoPadding(int size) throws IOException {
     byte[] text = encodeSessionKey("x".repeat(size));
     SyncFrame session = only(writeAndDump(write(0, 3, 1, "").withKey(text).encode()));
 
@@ -73,7 +73,7 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void poundCorruptsKeyWithoutTrailingNulFromCapturedWriteFrame() throws IOException {
+  void poundCorruptsUnterminatedKeyInCapturedFrame() throws IOException {
     SyncFrame session = only(writeAndDump(ProtocolCaptures.readCapture("33")));
 
     assertThat(session.keyText()).startsWith("x".repeat(24)).hasSizeGreaterThan(24);
@@ -81,7 +81,7 @@ abstract class WritesContract extends PoundConformance {
 
   @ParameterizedTest
   @ValueSource(ints = {8, 23, 25, 39, 255})
-  void poundStoresUnterminatedKeyIntactIfItsAllocationHasSpareBytes(int size) throws IOException {
+  void poundKeepsUnterminatedKeyIntactIfMallocAddsPadding(int size) throws IOException {
     byte[] text = encodeSessionKey("y".repeat(size));
 
     assertThat(only(writeAndDump(write(0, 3, 1, "").withKey(text).encode())).key()).isEqualTo(text);
@@ -155,7 +155,7 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void ignoresActionsOtherThanWriteAndSyncRequest() throws IOException {
+  void poundIgnoresFramesOtherThanWritesAndDumpRequests() throws IOException {
     SyncClient client = connect();
     client.send(write(0, 3, 1, "kept").encode());
     for (int action : new int[] {0, 2, 3, 4, 20, 21, 22, 99}) {
@@ -173,7 +173,7 @@ abstract class WritesContract extends PoundConformance {
     SyncClient client = connect();
     for (int at = 4; at < frame.length; at += 9) {
       byte[] piece = Arrays.copyOfRange(frame, at == 4 ? 0 : at, Math.min(frame.length, at + 9));
-      client.sendAndCheckOpen(piece, Duration.ofMillis(20));
+      client.sendAndCheckConnectionStaysOpen(piece, Duration.ofMillis(20));
     }
 
     assertThat(keys(dump(client, 1))).containsExactly("pieces");

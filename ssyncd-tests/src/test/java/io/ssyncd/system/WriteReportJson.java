@@ -16,7 +16,7 @@ public final class WriteReportJson {
    * not exactly one.
    */
   public static JsonNode of(ExternalCommand.Result result) throws IOException {
-    JsonNode scopes = JSON.readTree(result.out()).path("scopes");
+    JsonNode scopes = JSON.readTree(result.stdout()).path("scopes");
     if (scopes.size() != 1) {
       throw new AssertionError("not one scope: " + result);
     }

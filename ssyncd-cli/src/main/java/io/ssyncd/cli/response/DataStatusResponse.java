@@ -44,8 +44,8 @@ public final class DataStatusResponse extends JsonView {
     }
 
     /** Returns the dataset's ZFS or btrfs snapshots, oldest first. */
-    public List<GenerationView> snapshots() {
-      return mapArrayElements(field("generations"), GenerationView::new);
+    public List<DatasetSnapshotView> snapshots() {
+      return mapArrayElements(field("generations"), DatasetSnapshotView::new);
     }
 
     public List<DatasetReplica> replicas() {
@@ -63,9 +63,9 @@ public final class DataStatusResponse extends JsonView {
   }
 
   /** A generation, which is ssyncd's term for one ZFS or btrfs snapshot of a replicated dataset. */
-  public static final class GenerationView extends JsonView {
+  public static final class DatasetSnapshotView extends JsonView {
 
-    GenerationView(JsonNode json) {
+    DatasetSnapshotView(JsonNode json) {
       super(json);
     }
 

@@ -11,7 +11,7 @@ public final class DiffResponse extends JsonView {
     super(json);
   }
 
-  public long logIndex() {
+  public long comparedAtLogIndex() {
     return field("index").asLong();
   }
 

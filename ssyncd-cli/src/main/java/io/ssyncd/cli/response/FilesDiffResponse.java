@@ -29,7 +29,7 @@ public final class FilesDiffResponse extends JsonView {
     return field("more").asLong();
   }
 
-  public boolean hasUnreplicatedFiles() {
+  public boolean hasUnreplicableFiles() {
     return json().hasNonNull(WITHHELD);
   }
 

@@ -13,7 +13,7 @@ public final class FilesPublishResponse extends JsonView {
     return stringField("set");
   }
 
-  public String result() {
+  public String publishOutcome() {
     return stringField("result");
   }
 

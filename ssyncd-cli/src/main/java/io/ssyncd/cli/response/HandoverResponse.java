@@ -34,7 +34,7 @@ public final class HandoverResponse extends JsonView {
    * Returns the daemon's process ID if the command makes the daemon exit, so that the caller can
    * wait for the exit.
    */
-  public long pid() {
+  public long exitingDaemonPid() {
     return field("pid").asLong();
   }
 

@@ -18,11 +18,11 @@ public final class ImportResponse extends JsonView {
     return stringField("master");
   }
 
-  public boolean connected() {
+  public boolean isConnectedToLegacyMaster() {
     return field("connected").asBoolean();
   }
 
-  public long connectionCount() {
+  public long legacyMasterConnectionCount() {
     return field("connections").asLong();
   }
 
@@ -37,7 +37,7 @@ public final class ImportResponse extends JsonView {
     return field("seconds").asLong();
   }
 
-  public long ignoredClearRequests() {
+  public long ignoredClearRequestCount() {
     return field("clearsIgnored").asLong();
   }
 

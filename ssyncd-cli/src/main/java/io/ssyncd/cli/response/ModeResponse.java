@@ -10,7 +10,7 @@ public final class ModeResponse extends JsonView {
   }
 
   /** Returns {@code master} or {@code backup}. */
-  public String mode() {
+  public String masterOrBackupMode() {
     return stringField("mode");
   }
 }

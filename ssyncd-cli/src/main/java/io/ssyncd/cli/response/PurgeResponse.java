@@ -10,7 +10,7 @@ public final class PurgeResponse extends JsonView {
     super(json);
   }
 
-  public String result() {
+  public String purgeOutcome() {
     return stringField("result");
   }
 

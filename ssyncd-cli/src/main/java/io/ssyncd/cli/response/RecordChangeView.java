@@ -11,7 +11,7 @@ public final class RecordChangeView extends RecordView {
     super(json);
   }
 
-  public boolean hasOp() {
+  public boolean hasOperationName() {
     return json().has(OP);
   }
 

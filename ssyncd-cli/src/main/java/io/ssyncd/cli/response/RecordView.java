@@ -46,7 +46,7 @@ public class RecordView extends ScopeView {
     return stringField(KEY);
   }
 
-  public boolean hasKeyAlias() {
+  public boolean hasSecretKeyAlias() {
     return json().hasNonNull(NAME);
   }
 
@@ -71,11 +71,11 @@ public class RecordView extends ScopeView {
     return field(LISTENER).asLong();
   }
 
-  public boolean hasPort() {
+  public boolean hasListenerPort() {
     return json().hasNonNull(PORT);
   }
 
-  public long port() {
+  public long listenerPort() {
     return field(PORT).asLong();
   }
 

@@ -11,11 +11,11 @@ public final class ReloadResponse extends JsonView {
   }
 
   /** Returns the configuration keys whose new values are in effect. */
-  public List<String> appliedKeys() {
+  public List<String> appliedConfigKeys() {
     return stringListField("taken");
   }
 
-  public List<String> keysNeedingRestart() {
+  public List<String> configKeysNeedingRestart() {
     return stringListField("restart");
   }
 

@@ -14,7 +14,7 @@ public class ScopeView extends JsonView {
   }
 
   /** Returns the record kind, such as {@code http}. */
-  public String kind() {
+  public String recordKind() {
     return stringField("kind");
   }
 

@@ -37,7 +37,7 @@ public final class SearchResponse extends JsonView {
     return mapArrayElements(field("matches"), Match::new);
   }
 
-  public List<RecordHistoryView> records() {
+  public List<RecordHistoryView> recordHistories() {
     return mapArrayElements(field("records"), RecordHistoryView::new);
   }
 

@@ -47,7 +47,7 @@ public final class SnapshotResponse extends JsonView {
     return field("abandoned").asBoolean();
   }
 
-  public boolean hasKind(String kind) {
+  public boolean hasRecordCountForKind(String kind) {
     return json().has(kind);
   }
 

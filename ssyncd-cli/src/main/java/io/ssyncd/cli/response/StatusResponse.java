@@ -32,7 +32,7 @@ public final class StatusResponse extends ClusterView {
     return field("commitIndex").asLong();
   }
 
-  public boolean inSync() {
+  public boolean areAllMembersInSync() {
     return field("inSync").asBoolean();
   }
 
@@ -66,11 +66,11 @@ public final class StatusResponse extends ClusterView {
    * xt_recent tables or all nftables maps. If the response has no such status, the result is an
    * empty view.
    *
-   * @param index the position of the same farm, tables or maps in {@link
+   * @param sourceStatusIndex the position of the same farm, tables or maps in {@link
    *     #localChangeSourceStatuses}
    */
-  public LocalWriteStatus localWriteStatusAt(int index) {
-    return new LocalWriteStatus(field(SINKS).path(index));
+  public LocalWriteStatus localWriteStatusAt(int sourceStatusIndex) {
+    return new LocalWriteStatus(field(SINKS).path(sourceStatusIndex));
   }
 
   public List<StandbySyncStatus> standbySyncStatuses() {

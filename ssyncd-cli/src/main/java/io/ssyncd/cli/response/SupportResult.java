@@ -13,12 +13,12 @@ public final class SupportResult extends JsonView {
     super(json);
   }
 
-  public String file() {
+  public String archivePath() {
     return stringField("file");
   }
 
   /** Returns the error message for each archive entry that could not be collected. */
-  public Map<String, String> failedEntries() {
+  public Map<String, String> errorsByArchiveEntry() {
     return stringMapField("missing");
   }
 }

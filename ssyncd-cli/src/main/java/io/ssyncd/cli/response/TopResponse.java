@@ -13,11 +13,11 @@ public final class TopResponse extends ClusterView {
     super(json);
   }
 
-  public String time() {
+  public String sampledAt() {
     return timestampField("at");
   }
 
-  public long totalRecordChanges() {
+  public long recordChangesSinceDaemonStart() {
     return field("changes").asLong();
   }
 
@@ -29,7 +29,7 @@ public final class TopResponse extends ClusterView {
     return mapArrayElements(field("scopes"), ScopeCount::new);
   }
 
-  public List<RecordCountPerBackend> backends() {
+  public List<RecordCountPerBackend> recordCountsPerBackend() {
     return mapArrayElements(field("backends"), RecordCountPerBackend::new);
   }
 
@@ -38,7 +38,7 @@ public final class TopResponse extends ClusterView {
     return field("moreBackends").asLong();
   }
 
-  public List<LeaderChangeView> failovers() {
+  public List<LeaderChangeView> leaderChanges() {
     return mapArrayElements(field("failovers"), LeaderChangeView::new);
   }
 

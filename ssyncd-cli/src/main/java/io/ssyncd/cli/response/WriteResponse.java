@@ -15,7 +15,7 @@ public final class WriteResponse extends JsonView {
     super(json);
   }
 
-  public String result() {
+  public String writeOutcome() {
     return stringField("result");
   }
 
@@ -105,7 +105,7 @@ public final class WriteResponse extends JsonView {
       return toCountsByFieldName(field("reasons"));
     }
 
-    public List<String> examples() {
+    public List<String> refusedOrMismatchedRecordExamples() {
       return stringListField("examples");
     }
 
@@ -113,7 +113,7 @@ public final class WriteResponse extends JsonView {
      * Returns descriptions of some of the changes that {@code ssyncdctl write} would make, if the
      * command was a dry run.
      */
-    public List<String> plannedChanges() {
+    public List<String> changesPlannedByDryRun() {
       return stringListField("planned");
     }
 

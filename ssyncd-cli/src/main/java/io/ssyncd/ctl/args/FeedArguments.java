@@ -33,7 +33,7 @@ public final class FeedArguments {
       description = "The name of the farm. Required after http; omit it after recent or nft.")
   private @Nullable String farm;
 
-  public String kind() {
+  public String recordKind() {
     return kind;
   }
 

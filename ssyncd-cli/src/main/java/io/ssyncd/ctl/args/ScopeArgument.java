@@ -24,7 +24,7 @@ public final class ScopeArgument {
       return Optional.empty();
     }
     if (kind.equals(RecordKindArgument.NFT)) {
-      return Optional.of(parseMapName(words));
+      return Optional.of(parseNftablesMapName(words));
     }
     boolean legacyForm =
         words.size() == 2 && words.get(0).equals("table") && !kind.equals(RecordKindArgument.HTTP);
@@ -44,7 +44,7 @@ public final class ScopeArgument {
   }
 
   /** Accepts {@code FAMILY TABLE MAP} as three arguments or as one quoted argument. */
-  private static String parseMapName(List<String> words) throws ControlException {
+  private static String parseNftablesMapName(List<String> words) throws ControlException {
     String name = String.join(" ", words);
     if (name.split(" ", -1).length != MAP_WORDS) {
       throw new ControlException(

@@ -130,11 +130,11 @@ public final class CliContext {
    * Sends a request to the daemon and waits for its result. Meanwhile, a progress line on the
    * terminal shows the step that the daemon is working on.
    *
-   * @param activity the label of the progress line
+   * @param progressLabel the label of the progress line
    */
-  public DaemonResponse sendWithProgress(ObjectNode request, String activity)
+  public DaemonResponse sendRequestAndShowProgress(ObjectNode request, String progressLabel)
       throws ControlException {
-    try (TerminalProgressLine progress = startProgress(activity)) {
+    try (TerminalProgressLine progress = startProgress(progressLabel)) {
       return sendRequest(
           request, item -> progress.setDetail(new ProgressItem(item).currentStepDescription()));
     }

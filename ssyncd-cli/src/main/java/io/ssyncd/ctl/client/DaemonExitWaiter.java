@@ -23,7 +23,7 @@ public final class DaemonExitWaiter {
    *     and the extra time
    */
   public static void awaitExit(CliContext context, HandoverResponse response) {
-    long pid = response.pid();
+    long pid = response.exitingDaemonPid();
     long deadlineNanos =
         System.nanoTime() + TIMEOUT.plusSeconds(response.extraShutdownTimeoutSeconds()).toNanos();
     try (TerminalProgressLine unused = context.startProgress("waiting for the daemon to exit")) {

@@ -56,7 +56,7 @@ public final class DrainCommand extends BaseCommand {
         CliContext.newRequest("drain")
             .put("force", force)
             .put("timeoutSeconds", timeout.toSeconds());
-    DaemonResponse response = context.sendWithProgress(request, "draining");
+    DaemonResponse response = context.sendRequestAndShowProgress(request, "draining");
     HandoverResponse handover = new HandoverResponse(response.result());
     DaemonExitWaiter.awaitExit(context, handover);
     if (context.isJson()) {

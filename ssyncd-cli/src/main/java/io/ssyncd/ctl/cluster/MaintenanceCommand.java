@@ -75,7 +75,7 @@ public final class MaintenanceCommand extends BaseCommand {
             .put("to", to.toString())
             .put("force", force)
             .put("timeoutSeconds", timeout.toSeconds());
-    DaemonResponse response = context.sendWithProgress(request, "handing over");
+    DaemonResponse response = context.sendRequestAndShowProgress(request, "handing over");
     HandoverResponse handover = new HandoverResponse(response.result());
     String successor = handover.successor();
     if (context.isJson()) {

@@ -29,14 +29,14 @@ public final class ReloadCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     return context.printResponse(
-        context.sendWithProgress(CliContext.newRequest("reload"), "reloading"),
+        context.sendRequestAndShowProgress(CliContext.newRequest("reload"), "reloading"),
         json -> ReloadCommand.formatResult(new ReloadResponse(json)));
   }
 
   private static String formatResult(ReloadResponse result) {
     StringBuilder out = new StringBuilder();
-    appendKeyList(out, "changed: ", result.appliedKeys());
-    appendKeyList(out, "needs a restart: ", result.keysNeedingRestart());
+    appendKeyList(out, "changed: ", result.appliedConfigKeys());
+    appendKeyList(out, "needs a restart: ", result.configKeysNeedingRestart());
     result
         .applyFailures()
         .forEach(each -> out.append("failed: " + TerminalEscaper.escape(each) + "\n"));

@@ -87,7 +87,7 @@ public final class SwitchCommand extends BaseCommand {
                   + " addresses.");
     }
     DaemonResponse response =
-        context.sendWithProgress(
+        context.sendRequestAndShowProgress(
             CliContext.newRequest("switch")
                 .put("to", to.name().toLowerCase(Locale.ROOT))
                 .put("force", force)

@@ -53,7 +53,7 @@ final class DataDropCommand extends BaseCommand {
     }
     ObjectNode request = CliContext.newRequest("data-drop").put("name", name).put("dryRun", dryRun);
     return context.printResponse(
-        context.sendWithProgress(request, "dropping " + name),
+        context.sendRequestAndShowProgress(request, "dropping " + name),
         json -> DatasetText.formatDropResult(new DataActionResponse(json)));
   }
 }

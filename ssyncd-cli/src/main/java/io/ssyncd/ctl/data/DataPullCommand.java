@@ -30,7 +30,7 @@ final class DataPullCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("data-pull").put("set", set);
     return context.printResponse(
-        context.sendWithProgress(request, "pulling " + set),
+        context.sendRequestAndShowProgress(request, "pulling " + set),
         json ->
             DatasetText.formatSnapshotResult(
                 new DataActionResponse(json),

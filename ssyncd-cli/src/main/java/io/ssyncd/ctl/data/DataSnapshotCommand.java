@@ -32,7 +32,7 @@ final class DataSnapshotCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("data-snapshot").put("set", set);
     return context.printResponse(
-        context.sendWithProgress(request, "taking a snapshot of " + set),
+        context.sendRequestAndShowProgress(request, "taking a snapshot of " + set),
         json ->
             DatasetText.formatSnapshotResult(
                 new DataActionResponse(json), "the newest snapshot of the dataset is"));

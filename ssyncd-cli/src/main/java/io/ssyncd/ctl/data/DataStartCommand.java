@@ -43,7 +43,7 @@ final class DataStartCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("data-start").put("set", set).put("force", force);
     return context.printResponse(
-        context.sendWithProgress(request, "starting " + set),
+        context.sendRequestAndShowProgress(request, "starting " + set),
         json ->
             DatasetText.formatSnapshotResult(
                 new DataActionResponse(json),

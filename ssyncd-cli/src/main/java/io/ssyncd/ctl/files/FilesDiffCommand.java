@@ -56,7 +56,7 @@ final class FilesDiffCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("files-diff").put("set", set).put("reveal", reveal);
     memberOrVersion.ifPresent(other -> request.put("of", other));
     return context.printResponse(
-        context.sendWithProgress(request, "comparing"),
+        context.sendRequestAndShowProgress(request, "comparing"),
         json -> FilesDiffText.format(new FilesDiffResponse(json)));
   }
 }

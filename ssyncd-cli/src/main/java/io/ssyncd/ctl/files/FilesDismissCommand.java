@@ -38,7 +38,7 @@ final class FilesDismissCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("files-dismiss").put("set", set);
     return context.printResponse(
-        context.sendWithProgress(request, "dismissing " + set),
+        context.sendRequestAndShowProgress(request, "dismissing " + set),
         json -> FileSetText.formatDismissResult(new FilesDismissResponse(json)));
   }
 }

@@ -41,7 +41,7 @@ final class FilesHistoryCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("files-history").put("set", set);
     path.ifPresent(file -> request.put("path", file));
     return context.printResponse(
-        context.sendWithProgress(request, "reading versions"),
+        context.sendRequestAndShowProgress(request, "reading versions"),
         json -> FileSetText.formatHistory(new FilesHistoryResponse(json)));
   }
 }

@@ -74,7 +74,7 @@ final class FilesRestoreCommand extends BaseCommand {
         CliContext.newRequest("files-restore").put("set", set).put("lastKnown", lastKnown);
     version.ifPresent(number -> request.put("number", number));
     return context.printResponse(
-        context.sendWithProgress(request, "restoring " + set),
+        context.sendRequestAndShowProgress(request, "restoring " + set),
         json -> FileSetText.formatPublishResult(new FilesPublishResponse(json)));
   }
 }

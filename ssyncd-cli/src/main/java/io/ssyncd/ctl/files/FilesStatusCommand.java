@@ -47,7 +47,7 @@ final class FilesStatusCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("files-status").put("verify", verify);
     set.ifPresent(name -> request.put("set", name));
-    DaemonResponse response = context.sendWithProgress(request, "comparing");
+    DaemonResponse response = context.sendRequestAndShowProgress(request, "comparing");
     return context.printResponse(
         response, json -> FileSetText.formatStatus(new FilesStatusResponse(json), Instant.now()));
   }

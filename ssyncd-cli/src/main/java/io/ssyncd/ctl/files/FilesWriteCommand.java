@@ -72,7 +72,7 @@ final class FilesWriteCommand extends BaseCommand {
     request.put("dryRun", dryRun).put("force", force);
     from.ifPresent(dir -> request.put("from", dir.toAbsolutePath().normalize().toString()));
     return context.printResponse(
-        context.sendWithProgress(request, "publishing " + set),
+        context.sendRequestAndShowProgress(request, "publishing " + set),
         json -> FileSetText.formatPublishResult(new FilesPublishResponse(json)));
   }
 }

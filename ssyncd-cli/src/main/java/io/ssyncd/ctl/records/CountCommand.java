@@ -54,7 +54,7 @@ public final class CountCommand extends BaseCommand {
             ? new ItemPrinter.Json(context)
             : LegacyItemPrinter.forCountCommand(context);
     ItemPrinter printer =
-        EmptyResultNotice.wrapToPrintNoticeIfListingIsEmpty(context, kind, name, plain);
+        EmptyResultNotice.withNoticeOnEmptyListing(context, kind, name, plain);
     DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
     return response.exitCode();

@@ -34,7 +34,7 @@ final class EmptyResultNotice implements ItemPrinter {
    *
    * @param scope the farm, table or map that the command names, if any
    */
-  static ItemPrinter wrapToPrintNoticeIfListingIsEmpty(
+  static ItemPrinter withNoticeOnEmptyListing(
       CliContext context, String kind, Optional<String> scope, ItemPrinter out) {
     RecordKindLabels labels = RecordKindLabels.of(kind);
     boolean map = kind.equals(RecordKindArgument.NFT) && scope.isPresent();

@@ -63,27 +63,27 @@ public final class FindCommand extends BaseCommand {
     return response.exitCode();
   }
 
-  public static String formatMatches(SearchResponse document) {
+  public static String formatMatches(SearchResponse searchResponse) {
     StringBuilder out = new StringBuilder();
-    for (Match match : document.matches()) {
+    for (Match match : searchResponse.matches()) {
       out.append(out.length() == 0 ? "" : "\n");
       out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(match)));
       out.append(WordWrapper.wrap("  ", "    ", RecordText.describeValue(match)));
       out.append(
           WordWrapper.wrap(
-              "  ", "    ", formatAssignmentHistory(match, document.searchedLogRange())));
+              "  ", "    ", formatBackendAssignmentHistory(match, searchResponse.searchedLogRange())));
     }
-    if (document.hasMoreMatches()) {
+    if (searchResponse.hasMoreMatches()) {
       out.append("\nMore records match. Narrow the search with --kind or --scope.\n");
     }
     return out.toString();
   }
 
-  private static String formatAssignmentHistory(Match match, LogRange log) {
+  private static String formatBackendAssignmentHistory(Match match, LogRange searchedLogRange) {
     LogPosition since = match.backendAssignmentLogPosition();
     if (!since.hasIndex()) {
       return "assigned before log index "
-          + log.firstIndex()
+          + searchedLogRange.firstIndex()
           + " (the oldest entry in the Raft log)";
     }
     String description =
@@ -91,7 +91,7 @@ public final class FindCommand extends BaseCommand {
     if (!since.isKnownToBeInitialBackendAssignment()) {
       description +=
           "; first assigned possibly before index "
-              + log.firstIndex()
+              + searchedLogRange.firstIndex()
               + " (the oldest entry in the Raft log)";
     }
     LogPosition latest = match.lastUpdateLogPosition();

@@ -79,12 +79,12 @@ public final class HistoryCommand extends BaseCommand {
     return response.exitCode();
   }
 
-  public static String formatHistory(SearchResponse document) {
+  public static String formatHistory(SearchResponse searchResponse) {
     StringBuilder out = new StringBuilder();
-    LogRange log = document.searchedLogRange();
+    LogRange log = searchResponse.searchedLogRange();
     out.append("The Raft log covers index ").append(log.firstIndex());
     out.append(" to ").append(log.lastIndex()).append(".\n");
-    for (RecordHistoryView record : document.records()) {
+    for (RecordHistoryView record : searchResponse.recordHistories()) {
       out.append('\n');
       out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(record)));
       if (record.omittedChangeCount() > 0) {
@@ -110,7 +110,7 @@ public final class HistoryCommand extends BaseCommand {
         out.append("  The record no longer exists.\n");
       }
     }
-    if (document.hasMoreMatches()) {
+    if (searchResponse.hasMoreMatches()) {
       out.append("\nMore records match. Narrow the search with --kind or --scope.\n");
     }
     return out.toString();

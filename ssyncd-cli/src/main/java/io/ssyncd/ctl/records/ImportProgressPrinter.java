@@ -114,7 +114,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
   private static String formatProgressLine(ImportResponse report) {
     return "%s: %d sessions, %d recent entries, %s, %d s"
         .formatted(
-            report.connected() ? "connected" : "not connected",
+            report.isConnectedToLegacyMaster() ? "connected" : "not connected",
             countRecordsOfKind(report, "http"),
             countRecordsOfKind(report, "recent"),
             report.hasReceivedAllRecords() ? "up to date" : "receiving existing records",
@@ -124,7 +124,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
   private static long countRecordsOfKind(ImportResponse report, String kind) {
     long count = 0;
     for (CountItem scope : report.recordCountsPerFarmOrTable()) {
-      count += scope.kind().equals(kind) ? scope.count() : 0;
+      count += scope.recordKind().equals(kind) ? scope.count() : 0;
     }
     return count;
   }
@@ -136,7 +136,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
         "legacy master %s: %s, %d s, %s"
             .formatted(
                 TerminalEscaper.escape(report.legacyMasterAddress()),
-                formatConnectionCount(report.connectionCount()),
+                formatConnectionCount(report.legacyMasterConnectionCount()),
                 report.elapsedSeconds(),
                 report.hasReceivedAllRecords() ? "all records received" : "transfer INCOMPLETE"));
     for (String kind : List.of("http", "recent")) {
@@ -162,11 +162,11 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
         lines.add("  refused, " + reason.getKey() + ": " + reason.getValue());
       }
     }
-    lines.add("ignored requests to clear all records: " + report.ignoredClearRequests());
+    lines.add("ignored requests to clear all records: " + report.ignoredClearRequestCount());
     for (CountItem scope : report.recordCountsPerFarmOrTable()) {
       lines.add(
           "%s %s: %d"
-              .formatted(scope.kind(), TerminalEscaper.escape(scope.scope()), scope.count()));
+              .formatted(scope.recordKind(), TerminalEscaper.escape(scope.scope()), scope.count()));
     }
     report.notes().forEach(note -> lines.add("note: " + TerminalEscaper.escape(note)));
     return lines;

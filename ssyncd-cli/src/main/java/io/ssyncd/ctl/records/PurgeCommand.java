@@ -126,7 +126,7 @@ public final class PurgeCommand extends BaseCommand {
   }
 
   static String formatResult(PurgeResponse result) {
-    boolean dry = result.result().equals("dry-run");
+    boolean dry = result.purgeOutcome().equals("dry-run");
     StringBuilder out = new StringBuilder(dry ? "would purge " : "purged ");
     out.append(formatRecordCounts(result)).append('\n');
     ErasureProgress members = result.erasureProgress();
@@ -153,7 +153,7 @@ public final class PurgeCommand extends BaseCommand {
     for (ScopeCount scope : result.purgedCountsPerFarmOrTable()) {
       sum += scope.recordCount();
       countsByScope.append(countsByScope.isEmpty() ? ": " : ", ");
-      countsByScope.append(scope.kind()).append(' ');
+      countsByScope.append(scope.recordKind()).append(' ');
       countsByScope.append(TerminalEscaper.escape(scope.scope()));
       countsByScope.append(' ').append(scope.recordCount());
     }

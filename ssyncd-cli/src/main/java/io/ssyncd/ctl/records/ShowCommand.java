@@ -72,7 +72,7 @@ public final class ShowCommand extends BaseCommand {
       if (context.isJson()) {
         context.printVersionedJson(response.result());
       } else {
-        context.printInLegacyFormat(new ModeResponse(response.result()).mode());
+        context.printInLegacyFormat(new ModeResponse(response.result()).masterOrBackupMode());
       }
       return response.exitCode();
     }
@@ -86,7 +86,7 @@ public final class ShowCommand extends BaseCommand {
             ? new ItemPrinter.Json(context)
             : LegacyItemPrinter.forShowCommand(context);
     ItemPrinter printer =
-        EmptyResultNotice.wrapToPrintNoticeIfListingIsEmpty(context, kindOrMode, name, plain);
+        EmptyResultNotice.withNoticeOnEmptyListing(context, kindOrMode, name, plain);
     DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
     return response.exitCode();

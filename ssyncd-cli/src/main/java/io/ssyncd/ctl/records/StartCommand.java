@@ -52,7 +52,7 @@ public final class StartCommand extends BaseCommand {
     if (feed.isHttp()) {
       return (wasStopped ? "starting http sync service\n" : "") + "http farm added";
     }
-    return wasStopped ? "" : feed.kind() + " sync service is already running";
+    return wasStopped ? "" : feed.recordKind() + " sync service is already running";
   }
 
   /**

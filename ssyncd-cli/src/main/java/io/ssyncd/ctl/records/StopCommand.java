@@ -39,11 +39,11 @@ public final class StopCommand extends BaseCommand {
       context.printVersionedJson(response.result());
     } else if (wasStopped) {
       context.printTerminalOrLegacyText(
-          feed.kind() + " sync service not running\n",
+          feed.recordKind() + " sync service not running\n",
           "Replication of " + feed + " was already stopped.");
     } else {
       context.printTerminalOrLegacyText(
-          feed.isHttp() ? "http farm removed" : "stopping " + feed.kind() + " sync service\n",
+          feed.isHttp() ? "http farm removed" : "stopping " + feed.recordKind() + " sync service\n",
           "Stopped replicating " + feed + ".");
     }
     return response.exitCode();

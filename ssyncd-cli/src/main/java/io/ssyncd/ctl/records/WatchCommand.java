@@ -90,7 +90,7 @@ public final class WatchCommand extends BaseCommand {
               request,
               item -> {
                 context.warnIfSecretsSkipped(item);
-                if (new RecordChangeView(item).hasOp()) {
+                if (new RecordChangeView(item).hasOperationName()) {
                   printChange(context, item);
                   if (++seen[0] == count) {
                     throw new CountReachedException();
@@ -120,7 +120,7 @@ public final class WatchCommand extends BaseCommand {
           case "clear" ->
               item.hasScope()
                   ? ReplicationRates.kindAndScopeLabel(item)
-                  : "all " + item.kind() + " records";
+                  : "all " + item.recordKind() + " records";
           default -> RecordText.describeLocationAndKey(item);
         };
     String value = op.equals("put") ? ": " + RecordText.describeValue(item) : "";

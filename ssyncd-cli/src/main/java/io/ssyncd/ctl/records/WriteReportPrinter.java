@@ -52,7 +52,7 @@ final class WriteReportPrinter {
             kind ->
                 legacyResultLine(
                     kind,
-                    exitCode == ExitCode.OK || didPartialWriteSucceedForRecordKind(report, kind)))
+                    exitCode == ExitCode.OK || succeededForKindDespitePartialFailure(report, kind)))
         .toList();
   }
 
@@ -63,7 +63,7 @@ final class WriteReportPrinter {
   private static Set<String> recordKindsCoveredByReport(WriteResponse report, ArrayNode kinds) {
     Set<String> written = new LinkedHashSet<>();
     kinds.forEach(kind -> written.add(kind.asText()));
-    report.reportsPerFarmOrTable().forEach(scope -> written.add(scope.kind()));
+    report.reportsPerFarmOrTable().forEach(scope -> written.add(scope.recordKind()));
     written.addAll(report.errorCountsByRecordKind().keySet());
     return written;
   }
@@ -79,15 +79,15 @@ final class WriteReportPrinter {
     };
   }
 
-  private static boolean didPartialWriteSucceedForRecordKind(WriteResponse report, String kind) {
-    if (!report.result().equals("partial")) {
+  private static boolean succeededForKindDespitePartialFailure(WriteResponse report, String kind) {
+    if (!report.writeOutcome().equals("partial")) {
       return false;
     }
     if (hasError(report, kind)) {
       return false;
     }
     for (ScopeReportView scope : report.reportsPerFarmOrTable()) {
-      if (scope.kind().equals(kind)
+      if (scope.recordKind().equals(kind)
           && (scope.refusedRecordCount().orElse(0) > 0
               || scope.mismatchedRecordCountAfterWrite().orElse(0) > 0)) {
         return false;
@@ -131,7 +131,7 @@ final class WriteReportPrinter {
     lines.add(
         String.format(
             "%s%s: log index %d, took %d ms%s",
-            report.result(),
+            report.writeOutcome(),
             report.dryRun() ? " (dry run: nothing was changed)" : "",
             report.logIndex(),
             report.durationMs(),
@@ -142,7 +142,7 @@ final class WriteReportPrinter {
                 : ""));
     for (ScopeReportView scope : report.reportsPerFarmOrTable()) {
       lines.add(
-          scope.kind()
+          scope.recordKind()
               + " "
               + TerminalEscaper.escape(scope.scope())
               + ": "
@@ -152,7 +152,7 @@ final class WriteReportPrinter {
         lines.add(
             (expired ? "  skipped, " : "  refused, ") + reason.getKey() + ": " + reason.getValue());
       }
-      scope.examples().forEach(e -> lines.add("  " + TerminalEscaper.escape(e)));
+      scope.refusedOrMismatchedRecordExamples().forEach(e -> lines.add("  " + TerminalEscaper.escape(e)));
       appendPlannedChanges(scope, lines);
       scope.notes().forEach(n -> lines.add("  note: " + TerminalEscaper.escape(n)));
     }
@@ -180,7 +180,7 @@ final class WriteReportPrinter {
    * line such as "and 5 more" counts the rest.
    */
   private static void appendPlannedChanges(ScopeReportView scope, List<String> lines) {
-    List<String> planned = scope.plannedChanges();
+    List<String> planned = scope.changesPlannedByDryRun();
     planned.forEach(each -> lines.add("  would " + TerminalEscaper.escape(each)));
     long all =
         scope.appliedRecordCount().orElse(0)

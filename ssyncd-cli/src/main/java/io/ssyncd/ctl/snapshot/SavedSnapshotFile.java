@@ -70,7 +70,7 @@ final class SavedSnapshotFile {
   static String describe(SnapshotResponse saved) {
     StringBuilder others = new StringBuilder();
     for (Kind kind : Kind.values()) {
-      if (!kind.isReadByAll() && saved.hasKind(kind.word())) {
+      if (!kind.isReadByAll() && saved.hasRecordCountForKind(kind.word())) {
         others.append(", ").append(saved.recordCount(kind.word())).append(' ').append(kind.word());
       }
     }

@@ -41,7 +41,7 @@ public final class DigestCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response =
-        context.sendWithProgress(CliContext.newRequest("digest"), "comparing");
+        context.sendRequestAndShowProgress(CliContext.newRequest("digest"), "comparing");
     return context.printResponse(
         response, json -> DigestCommand.formatReport(new DigestResponse(json)));
   }
@@ -54,7 +54,7 @@ public final class DigestCommand extends BaseCommand {
     appendDigestComparisonRow(out, "all", "", report.members());
     for (FarmOrTableDigests scope : report.digestsPerFarmOrTable()) {
       appendDigestComparisonRow(
-          out, scope.kind(), TerminalEscaper.escape(scope.scope()), scope.members());
+          out, scope.recordKind(), TerminalEscaper.escape(scope.scope()), scope.members());
     }
     return out.toString();
   }

@@ -43,15 +43,15 @@ final class SupportArchive implements AutoCloseable {
   }
 
   /** Adds an entry. If the supplier fails, the entry contains the error message instead. */
-  void add(String name, TextSupplier text) throws IOException {
+  void add(String entryName, TextSupplier contentSupplier) throws IOException {
     String found;
     try {
-      found = text.get();
+      found = contentSupplier.get();
     } catch (IOException e) {
       found = String.valueOf(e.getMessage());
-      missing.put(name, found);
+      missing.put(entryName, found);
     }
-    out.putNextEntry(new ZipEntry(name));
+    out.putNextEntry(new ZipEntry(entryName));
     out.write(found.getBytes(StandardCharsets.UTF_8));
     out.closeEntry();
   }

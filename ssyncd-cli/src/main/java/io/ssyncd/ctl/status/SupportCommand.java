@@ -162,9 +162,9 @@ public final class SupportCommand extends BaseCommand {
   }
 
   private static String formatResult(SupportResult result) {
-    StringBuilder out = new StringBuilder(result.file() + "\n");
+    StringBuilder out = new StringBuilder(result.archivePath() + "\n");
     result
-        .failedEntries()
+        .errorsByArchiveEntry()
         .forEach(
             (part, reason) ->
                 out.append("Could not collect " + part + ": ")

@@ -43,12 +43,12 @@ public final class FullScreenTerminal implements AutoCloseable {
    * Switches to the terminal's alternate screen, as full-screen programs such as top do, and turns
    * off echo and line buffering.
    *
-   * @param keys the stream from which key presses are read
+   * @param keyboardInput the stream from which key presses are read
    * @throws IOException if {@code stty} fails, in which case the terminal is unchanged
    */
-  public static FullScreenTerminal open(PrintStream out, InputStream keys)
+  public static FullScreenTerminal open(PrintStream out, InputStream keyboardInput)
       throws IOException, InterruptedException {
-    FullScreenTerminal screen = new FullScreenTerminal(out, keys, runStty("-g"));
+    FullScreenTerminal screen = new FullScreenTerminal(out, keyboardInput, runStty("-g"));
     runStty("-icanon", "-echo", "min", "0", "time", "0");
     Runtime.getRuntime().addShutdownHook(screen.restore);
     out.print(ENTER);

@@ -27,12 +27,12 @@ public record Terminal(
     return parse(System.getProperty(PROPERTY, ""), System.getenv());
   }
 
-  static Terminal parse(String terminalFileDescriptors, Map<String, String> environment) {
+  static Terminal parse(String fdNumbersAttachedToTerminal, Map<String, String> environment) {
     String term = environment.getOrDefault("TERM", "dumb");
     return new Terminal(
-        terminalFileDescriptors.contains("0"),
-        terminalFileDescriptors.contains("1"),
-        terminalFileDescriptors.contains("2"),
+        fdNumbersAttachedToTerminal.contains("0"),
+        fdNumbersAttachedToTerminal.contains("1"),
+        fdNumbersAttachedToTerminal.contains("2"),
         !term.isEmpty() && !term.equals("dumb"));
   }
 }

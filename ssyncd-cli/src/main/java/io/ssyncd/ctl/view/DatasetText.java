@@ -5,7 +5,7 @@ import io.ssyncd.cli.response.DataActionResponse;
 import io.ssyncd.cli.response.DataStatusResponse;
 import io.ssyncd.cli.response.DataStatusResponse.DatasetReplica;
 import io.ssyncd.cli.response.DataStatusResponse.DatasetView;
-import io.ssyncd.cli.response.DataStatusResponse.GenerationView;
+import io.ssyncd.cli.response.DataStatusResponse.DatasetSnapshotView;
 import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.TimeText;
 import io.ssyncd.ctl.terminal.WordWrapper;
@@ -73,11 +73,11 @@ public final class DatasetText {
         + dataset.lastWritableMemberName();
   }
 
-  private static String formatNewestSnapshot(List<GenerationView> generations) {
+  private static String formatNewestSnapshot(List<DatasetSnapshotView> generations) {
     if (generations.isEmpty()) {
       return "";
     }
-    GenerationView last = generations.get(generations.size() - 1);
+    DatasetSnapshotView last = generations.get(generations.size() - 1);
     return ", newest snapshot "
         + last.name()
         + " taken at "

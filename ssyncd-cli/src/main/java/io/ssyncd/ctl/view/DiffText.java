@@ -19,7 +19,7 @@ public final class DiffText {
     appendLine(
         out,
         "Comparison at log index %d of %s and %s: %s",
-        diff.logIndex(),
+        diff.comparedAtLogIndex(),
         first,
         second,
         diff.comparisonResult());
@@ -36,7 +36,7 @@ public final class DiffText {
       appendLine(
           out,
           "%-8s %-26s %12d %12d  %s",
-          scope.kind(),
+          scope.recordKind(),
           TerminalEscaper.escape(scope.scope()),
           scope.recordCountOnFirstMember(),
           scope.recordCountOnSecondMember(),
@@ -61,11 +61,11 @@ public final class DiffText {
   }
 
   private static String formatRecordKey(RecordView record) {
-    String scope = record.kind() + " " + TerminalEscaper.escape(record.scope()) + ": ";
+    String scope = record.recordKind() + " " + TerminalEscaper.escape(record.scope()) + ": ";
     if (!record.hasKey()) {
       return scope + record.address();
     }
-    String name = record.hasKeyAlias() ? ", session " + record.keyAlias() : "";
+    String name = record.hasSecretKeyAlias() ? ", session " + record.keyAlias() : "";
     return scope
         + (record.hasListener()
             ? TerminalEscaper.escape(SessionLocationText.describeListenerAndService(record))

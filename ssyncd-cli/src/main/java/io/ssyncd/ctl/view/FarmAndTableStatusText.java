@@ -134,8 +134,8 @@ public final class FarmAndTableStatusText {
    * Returns whether a status entry stands for all xt_recent tables or all nftables maps, rather
    * than for a single farm, table or map.
    */
-  static boolean isAggregateOfAllTablesOrMaps(ScopeView source) {
-    return source.scope().equals(Feed.ALL_TABLES) && !source.kind().equals(RecordKindArgument.HTTP);
+  static boolean representsAllTablesOrMaps(ScopeView source) {
+    return source.scope().equals(Feed.ALL_TABLES) && !source.recordKind().equals(RecordKindArgument.HTTP);
   }
 
   /**
@@ -143,8 +143,8 @@ public final class FarmAndTableStatusText {
    * an entry that stands for all tables or maps.
    */
   static String formatFarmOrTableName(ScopeView source) {
-    String kind = source.kind();
-    return isAggregateOfAllTablesOrMaps(source)
+    String kind = source.recordKind();
+    return representsAllTablesOrMaps(source)
         ? kind + " (" + RecordKindLabels.of(kind).allScopesLabel() + ")"
         : ReplicationRates.kindAndScopeLabel(source);
   }
@@ -168,12 +168,12 @@ public final class FarmAndTableStatusText {
     List<SourceView> sources = status.localChangeSourceStatuses();
     for (int i = 0; i < sources.size(); i++) {
       SourceView source = sources.get(i);
-      String kind = source.kind();
+      String kind = source.recordKind();
       String name = ReplicationRates.kindAndScopeLabel(source);
       Long records = unlistedCounts.remove(name);
       // A status entry may cover all xt_recent tables or all nftables maps together. In that case,
       // the row shows the total record count of those tables or maps.
-      boolean all = isAggregateOfAllTablesOrMaps(source);
+      boolean all = representsAllTablesOrMaps(source);
       rows.add(
           new FarmOrTableRow(
               formatFarmOrTableName(source),

@@ -103,7 +103,7 @@ public final class FileSetText {
     return WordWrapper.wrap(
         "",
         "  ",
-        switch (result.result()) {
+        switch (result.publishOutcome()) {
           case "live" -> "Published: " + version + " is in use on all reachable members.";
           case "unchanged" ->
               "No changes: the files are equal to " + version + ", which is already in use.";

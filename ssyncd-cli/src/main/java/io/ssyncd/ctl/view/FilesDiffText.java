@@ -15,7 +15,7 @@ public final class FilesDiffText {
   private FilesDiffText() {}
 
   public static String format(FilesDiffResponse diff) {
-    if (!diff.hasUnreplicatedFiles()) {
+    if (!diff.hasUnreplicableFiles()) {
       return formatFiles(diff);
     }
     String withheld =

@@ -28,7 +28,7 @@ public final class RecordText {
 
   static String describeKey(RecordView record) {
     return record.hasVisibleKey()
-        ? "key " + TerminalEscaper.decodeBytes(record.key())
+        ? "key " + TerminalEscaper.decodeByteStringAsUtf8(record.key())
         : "session " + record.keyAlias() + " (secret key hidden)";
   }
 
@@ -52,6 +52,6 @@ public final class RecordText {
           + " to "
           + TimeText.formatTimestamp(record.lastSeenMs());
     }
-    return TerminalEscaper.decodeBytes(record.formattedValue());
+    return TerminalEscaper.decodeByteStringAsUtf8(record.formattedValue());
   }
 }

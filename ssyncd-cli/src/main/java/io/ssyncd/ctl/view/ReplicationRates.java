@@ -25,7 +25,7 @@ public record ReplicationRates(
     double recordChangesPerSecond,
     Map<String, Double> eventsPerSecondByFarmOrTable) {
   public static ReplicationRates computeFromSamples(TopResponse before, TopResponse after) {
-    Duration interval = Duration.between(Instant.parse(before.time()), Instant.parse(after.time()));
+    Duration interval = Duration.between(Instant.parse(before.sampledAt()), Instant.parse(after.sampledAt()));
     double seconds = Math.max(1e-3, interval.toNanos() / 1e9);
     Map<String, Long> earlier = new HashMap<>();
     before
@@ -41,7 +41,7 @@ public record ReplicationRates(
     return new ReplicationRates(
         interval,
         increasePerSecond(before.appliedIndex(), after.appliedIndex(), seconds),
-        increasePerSecond(before.totalRecordChanges(), after.totalRecordChanges(), seconds),
+        increasePerSecond(before.recordChangesSinceDaemonStart(), after.recordChangesSinceDaemonStart(), seconds),
         events);
   }
 
@@ -49,7 +49,7 @@ public record ReplicationRates(
    * Returns the record kind followed by the name of the farm, table or map, such as "http shop".
    */
   public static String kindAndScopeLabel(ScopeView scopeView) {
-    return scopeView.kind() + " " + scopeView.scope();
+    return scopeView.recordKind() + " " + scopeView.scope();
   }
 
   public double totalEventsPerSecond() {

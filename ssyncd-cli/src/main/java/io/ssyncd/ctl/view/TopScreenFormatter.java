@@ -40,22 +40,22 @@ public final class TopScreenFormatter {
   /**
    * Formats one screen of {@code ssyncdctl top}.
    *
-   * @param lines the number of lines available; the tables have a minimum size, so the output may
+   * @param availableLineCount the number of lines available; the tables have a minimum size, so the output may
    *     be longer if fewer than 20 lines are available
    */
-  public static String format(TopResponse top, ReplicationRates rates, int lines) {
+  public static String format(TopResponse top, ReplicationRates rates, int availableLineCount) {
     TopScreenFormatter text = new TopScreenFormatter(top, rates);
     text.appendHeader();
     text.appendMemberTable();
     String failovers = text.formatLeaderChanges();
-    int left = lines - text.usedLineCount() - (int) failovers.lines().count() - 2;
+    int left = availableLineCount - text.usedLineCount() - (int) failovers.lines().count() - 2;
     List<FarmOrTableRow> feeds = text.buildRowsSortedByRecordCount();
-    int backends = top.backends().size();
+    int backends = top.recordCountsPerBackend().size();
     int half = Math.max(MIN_ROWS, left / 2 - 2);
     int feedRows = Math.min(feeds.size(), Math.max(half, left - backends - 4));
     text.appendFarmAndTableList(feeds, feedRows);
     text.appendBackendTable(
-        Math.max(MIN_ROWS, lines - text.usedLineCount() - (int) failovers.lines().count() - 4));
+        Math.max(MIN_ROWS, availableLineCount - text.usedLineCount() - (int) failovers.lines().count() - 4));
     text.out.append(failovers);
     return text.out.toString();
   }
@@ -73,7 +73,7 @@ public final class TopScreenFormatter {
         "ssyncd "
             + ColumnText.abbreviate(top.memberName(), 20)
             + "  "
-            + TimeText.formatTimestamp(top.time())
+            + TimeText.formatTimestamp(top.sampledAt())
             + "  "
             + top.state()
             + ", term "
@@ -132,7 +132,7 @@ public final class TopScreenFormatter {
    * @param source the status of reading changes from the local Pound or kernel; all its fields are
    *     missing if this member has no such status
    */
-  private record FarmOrTableRow(ScopeView scope, long records, SourceView source) {}
+  private record FarmOrTableRow(ScopeView scope, long recordCount, SourceView source) {}
 
   private List<FarmOrTableRow> buildRowsSortedByRecordCount() {
     Map<String, SourceView> feeds = new HashMap<>();
@@ -148,13 +148,13 @@ public final class TopScreenFormatter {
       all.add(
           new FarmOrTableRow(
               feed,
-              FarmAndTableStatusText.isAggregateOfAllTablesOrMaps(feed)
-                  ? totalRecordsOfKind(feed.kind())
+              FarmAndTableStatusText.representsAllTablesOrMaps(feed)
+                  ? totalRecordsOfKind(feed.recordKind())
                   : 0,
               feed));
     }
     all.sort(
-        Comparator.comparing((FarmOrTableRow row) -> -row.records())
+        Comparator.comparing((FarmOrTableRow row) -> -row.recordCount())
             .thenComparing(row -> ReplicationRates.kindAndScopeLabel(row.scope())));
     return all;
   }
@@ -162,7 +162,7 @@ public final class TopScreenFormatter {
   private long totalRecordsOfKind(String kind) {
     long total = 0;
     for (ScopeCount scope : top.recordCountsByScope()) {
-      total += scope.kind().equals(kind) ? scope.recordCount() : 0;
+      total += scope.recordKind().equals(kind) ? scope.recordCount() : 0;
     }
     return total;
   }
@@ -190,7 +190,7 @@ public final class TopScreenFormatter {
       boolean hasSourceStatus = feed.hasConnectionStatus();
       grid.addRow(
           FarmAndTableStatusText.formatFarmOrTableName(row.scope()),
-          row.records(),
+          row.recordCount(),
           !hasSourceStatus ? "" : feed.connected() ? "up" : "DOWN",
           !hasSourceStatus
               ? ""
@@ -209,7 +209,7 @@ public final class TopScreenFormatter {
   }
 
   private void appendBackendTable(int maxRows) {
-    List<RecordCountPerBackend> backends = top.backends();
+    List<RecordCountPerBackend> backends = top.recordCountsPerBackend();
     if (backends.isEmpty()) {
       return;
     }
@@ -225,7 +225,7 @@ public final class TopScreenFormatter {
       if (rows++ < maxRows) {
         grid.addRow(
             backend.scope(),
-            backend.hasPort() ? Long.toString(backend.port()) : "-",
+            backend.hasListenerPort() ? Long.toString(backend.listenerPort()) : "-",
             !backend.hasService()
                 ? ""
                 : SessionLocationText.isServiceConfiguredLocally(backend)
@@ -248,7 +248,7 @@ public final class TopScreenFormatter {
   private String formatLeaderChanges() {
     StringBuilder text = new StringBuilder();
     int rows = 0;
-    for (LeaderChangeView change : top.failovers()) {
+    for (LeaderChangeView change : top.leaderChanges()) {
       if (rows++ < MAX_FAILOVERS) {
         text.append(rows == 1 ? "RECENT LEADER CHANGES\n" : "");
         text.append(ColumnText.abbreviate(formatLeaderChange(change), ColumnText.MAX_LINE_WIDTH))

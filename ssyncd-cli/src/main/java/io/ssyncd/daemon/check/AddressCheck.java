@@ -128,14 +128,14 @@ final class AddressCheck {
     return Objects.requireNonNull(resolved.get(member));
   }
 
-  private static String formatAddressWithHostName(MemberAddress at, HostLookup.Result result) {
-    boolean ipv6Literal = at.host().contains(":");
-    return result
+  private static String formatAddressWithHostName(MemberAddress memberAddress, HostLookup.Result dnsResult) {
+    boolean ipv6Literal = memberAddress.host().contains(":");
+    return dnsResult
         .address()
         .map(InetAddress::getHostAddress)
-        .filter(ip -> !ipv6Literal && !ip.equals(at.host()))
-        .map(ip -> new MemberAddress(ip, at.port()).text() + " (" + at.host() + ")")
-        .orElse(at.text());
+        .filter(ip -> !ipv6Literal && !ip.equals(memberAddress.host()))
+        .map(ip -> new MemberAddress(ip, memberAddress.port()).text() + " (" + memberAddress.host() + ")")
+        .orElse(memberAddress.text());
   }
 
   private static Optional<Warning> newMemberWarning(

@@ -43,7 +43,7 @@ public final class SetupCheck {
    */
   public String summary() {
     List<String> subjects = new ArrayList<>();
-    configuredFarmsAndTables().forEach(feed -> subjects.add(describeFarmOrTables(feed)));
+    configuredFarmsAndTables().forEach(feed -> subjects.add(describeReplicatedFarmOrTables(feed)));
     boolean witness = log.self().witness();
     for (FileSet set : settings.files().orElse(List.of())) {
       if (set.isHeldBy(log.member(), witness)) {
@@ -76,7 +76,7 @@ public final class SetupCheck {
     return log.self().witness() ? List.of() : List.copyOf(settings.node().feeds());
   }
 
-  private String describeFarmOrTables(Feed feed) {
+  private String describeReplicatedFarmOrTables(Feed feed) {
     if (feed.equals(Feed.RECENT)) {
       return "xt_recent tables";
     }

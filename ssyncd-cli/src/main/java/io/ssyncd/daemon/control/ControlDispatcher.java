@@ -98,8 +98,8 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
    * Creates a dispatcher for pair mode (two members without a configuration file), in which some
    * commands behave as they did in the legacy C++ ssyncd.
    */
-  public static ControlDispatcher forPairMode(SyncNode node, Runnable quit) {
-    ControlDispatcher dispatcher = new ControlDispatcher(node, quit);
+  public static ControlDispatcher forPairMode(SyncNode node, Runnable stopDaemon) {
+    ControlDispatcher dispatcher = new ControlDispatcher(node, stopDaemon);
     dispatcher.byName.put("write", new PairModeWriteHandler(node));
     for (String name : Set.of("mode", "show", "count")) {
       dispatcher.byName.computeIfPresent(

@@ -14,15 +14,15 @@ final class DatasetJson {
   private DatasetJson() {}
 
   static ObjectNode statusDocument(List<DatasetStatus> sets) {
-    return newDocument().set("sets", toJsonArray(sets));
+    return newJsonWithFormatVersion().set("sets", toJsonArray(sets));
   }
 
-  static ObjectNode snapshotResultDocument(String set, Generation generation) {
-    return newDocument().put("set", set).put("generation", generation.name().toString());
+  static ObjectNode snapshotResultDocument(String datasetName, Generation snapshot) {
+    return newJsonWithFormatVersion().put("set", datasetName).put("generation", snapshot.name().toString());
   }
 
   static ObjectNode dropResultDocument(String name, boolean dryRun, List<String> droppedNames) {
-    ObjectNode document = newDocument().put("name", name).put("dryRun", dryRun);
+    ObjectNode document = newJsonWithFormatVersion().put("name", name).put("dryRun", dryRun);
     droppedNames.forEach(document.putArray("dropped")::add);
     return document;
   }
@@ -33,12 +33,12 @@ final class DatasetJson {
     return all;
   }
 
-  private static void writeDatasetFields(DatasetStatus set, ObjectNode to) {
-    List<Generation> retained = set.generations();
-    to.put("name", set.name())
-        .put("live", set.liveMember())
-        .put("serving", set.serving())
-        .put("origin", set.origin())
+  private static void writeDatasetFields(DatasetStatus dataset, ObjectNode to) {
+    List<Generation> retained = dataset.generations();
+    to.put("name", dataset.name())
+        .put("live", dataset.liveMember())
+        .put("serving", dataset.serving())
+        .put("origin", dataset.origin())
         .put(
             "generation",
             retained.isEmpty() ? null : retained.get(retained.size() - 1).name().toString());
@@ -50,26 +50,26 @@ final class DatasetJson {
           .put("at", Instant.ofEpochMilli(each.takenMs()).toString());
     }
     ArrayNode copies = to.putArray("copies");
-    set.replicas().forEach(copy -> writeReplicaFields(copy, copies.addObject()));
-    set.failingMembers().forEach(to.putArray("failing")::add);
-    set.preservedCopies().forEach(to.putArray("aside")::add);
-    to.put("freeBytes", set.freeBytes() < 0 ? null : Long.valueOf(set.freeBytes()));
+    dataset.replicas().forEach(copy -> writeReplicaFields(copy, copies.addObject()));
+    dataset.failingMembers().forEach(to.putArray("failing")::add);
+    dataset.preservedCopies().forEach(to.putArray("aside")::add);
+    to.put("freeBytes", dataset.freeBytes() < 0 ? null : Long.valueOf(dataset.freeBytes()));
   }
 
-  private static void writeReplicaFields(DatasetStatus.Replica copy, ObjectNode to) {
-    to.put("member", copy.member())
-        .put("reachable", copy.reachable())
-        .put("state", copy.state().name().toLowerCase(Locale.ROOT))
-        .put("holds", copy.generation() == null ? null : copy.generation().toString())
+  private static void writeReplicaFields(DatasetStatus.Replica replica, ObjectNode to) {
+    to.put("member", replica.member())
+        .put("reachable", replica.reachable())
+        .put("state", replica.state().name().toLowerCase(Locale.ROOT))
+        .put("holds", replica.generation() == null ? null : replica.generation().toString())
         .put(
             "ageSeconds",
-            copy.timeSinceInSync() == null
+            replica.timeSinceInSync() == null
                 ? null
-                : Long.valueOf(copy.timeSinceInSync().toSeconds()))
-        .put("bytesBehind", copy.bytesBehind());
+                : Long.valueOf(replica.timeSinceInSync().toSeconds()))
+        .put("bytesBehind", replica.bytesBehind());
   }
 
-  private static ObjectNode newDocument() {
+  private static ObjectNode newJsonWithFormatVersion() {
     return JsonNodeFactory.instance.objectNode().put("version", 1);
   }
 }

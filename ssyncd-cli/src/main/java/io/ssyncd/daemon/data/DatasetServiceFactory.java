@@ -49,7 +49,7 @@ public final class DatasetServiceFactory {
     List<String> all = new ArrayList<>();
     if (!settings.node().log().self().witness()) {
       for (Dataset set : settings.data().orElseThrow().sets()) {
-        DatasetDrivers.findProblem(set)
+        DatasetDrivers.findUnmetHostRequirement(set)
             .ifPresent(
                 why ->
                     all.add(

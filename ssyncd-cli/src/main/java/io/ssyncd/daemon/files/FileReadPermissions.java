@@ -33,7 +33,7 @@ final class FileReadPermissions {
    * @param root the file set's directory on this host
    */
   FileReadPermissions(Path root, Manifest tree) {
-    readBitsByDirectory.put("", computeReadMaskOfAncestorDirectories(root));
+    readBitsByDirectory.put("", maskOfWhoCanEnterDirectoryAndAncestors(root));
     for (TreeEntry entry : tree.entries()) {
       if (entry.type() == TreeEntry.Type.DIRECTORY) {
         // A file is readable only by users who have execute (x) permission on its directory. Shift
@@ -41,7 +41,7 @@ final class FileReadPermissions {
         // can be ANDed with a file's mode.
         int searchBits = (entry.mode() << 2) & (GROUP | OTHERS);
         readBitsByDirectory.put(
-            entry.path(), groupAndOtherAccessToParentDirectory(entry) & searchBits);
+            entry.path(), maskOfWhoCanEnterParentDirectory(entry) & searchBits);
       }
     }
   }
@@ -50,20 +50,20 @@ final class FileReadPermissions {
    * Returns who besides the owner can read the file, as a mask of {@link #GROUP} and {@link
    * #OTHERS}. The result takes the permissions of the file's parent directories into account.
    */
-  int effectiveGroupAndOtherReadBits(TreeEntry file) {
-    return file.mode() & groupAndOtherAccessToParentDirectory(file);
+  int maskOfWhoCanReadFile(TreeEntry file) {
+    return file.mode() & maskOfWhoCanEnterParentDirectory(file);
   }
 
   /**
    * Returns who can enter the entry's parent directory, as a mask of {@link #GROUP} and {@link
    * #OTHERS}. Returns 0 (only the owner) if no mask has been computed for that directory.
    */
-  private int groupAndOtherAccessToParentDirectory(TreeEntry entry) {
+  private int maskOfWhoCanEnterParentDirectory(TreeEntry entry) {
     int slash = entry.path().lastIndexOf('/');
     return readBitsByDirectory.getOrDefault(slash < 0 ? "" : entry.path().substring(0, slash), 0);
   }
 
-  private static int computeReadMaskOfAncestorDirectories(Path root) {
+  private static int maskOfWhoCanEnterDirectoryAndAncestors(Path root) {
     int readBits = GROUP | OTHERS;
     try {
       for (Path at = root.toRealPath(); at != null; at = at.getParent()) {

@@ -105,15 +105,15 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
    * Returns the version number or member name to compare the local files with. The default is the
    * current version's number, or an empty string if no version has been published.
    */
-  private static String chooseDiffBaseline(String requested, @Nullable FileSetVersion current) {
-    return !requested.isEmpty() || current == null ? requested : Long.toString(current.number());
+  private static String chooseDiffBaseline(String requestedMemberOrVersion, @Nullable FileSetVersion current) {
+    return !requestedMemberOrVersion.isEmpty() || current == null ? requestedMemberOrVersion : Long.toString(current.number());
   }
 
-  private Manifest readManifest(String name, String baseline, ControlResponse reply)
+  private Manifest readManifest(String fileSetName, String memberOrVersion, ControlResponse reply)
       throws IOException, InterruptedException, RefusedException, LogUnavailableException {
     return FileSetOperationWaiter.await(
-        sets.manifest(name, baseline),
-        () -> "reading " + (baseline.isEmpty() ? "the local files" : baseline),
+        sets.manifest(fileSetName, memberOrVersion),
+        () -> "reading " + (memberOrVersion.isEmpty() ? "the local files" : memberOrVersion),
         reply);
   }
 

@@ -48,7 +48,7 @@ public final class FileSetDismissHandler implements ControlHandler {
       members
           .addObject()
           .put("name", each.member())
-          .put("copies", each.copies())
+          .put("copies", each.conflictCopyCount())
           .put("error", each.error());
     }
     boolean complete = results.stream().allMatch(each -> each.error() == null);

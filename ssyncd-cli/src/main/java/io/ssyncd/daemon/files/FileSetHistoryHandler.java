@@ -34,7 +34,7 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
     String path = request.path("path").asText("");
     List<FileSetVersion> versions = sets.history(name);
     if (!path.isEmpty()) {
-      versions = versionsChangingPath(name, path, versions, reply);
+      versions = findVersionsInWhichFileChanged(name, path, versions, reply);
     }
     ObjectNode result =
         JsonNodeFactory.instance.objectNode().put("version", 1).put("set", name).put("path", path);
@@ -50,17 +50,17 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
    * Returns the file set versions in which the given path differs from the preceding version.
    * Refused and dry-run versions are omitted, because they were never installed.
    */
-  private List<FileSetVersion> versionsChangingPath(
-      String name, String path, List<FileSetVersion> all, ControlResponse reply)
+  private List<FileSetVersion> findVersionsInWhichFileChanged(
+      String fileSetName, String path, List<FileSetVersion> allVersions, ControlResponse reply)
       throws IOException, InterruptedException, RefusedException, LogUnavailableException {
     List<FileSetVersion> versions =
-        all.stream().filter(version -> version.state() != FileSetVersion.State.DROPPED).toList();
+        allVersions.stream().filter(version -> version.state() != FileSetVersion.State.DROPPED).toList();
     Map<Long, Optional<TreeEntry>> entries = new HashMap<>();
     entries.put(0L, Optional.empty());
     for (FileSetVersion version : versions) {
       Manifest tree =
           FileSetOperationWaiter.await(
-              sets.manifest(name, Long.toString(version.number())),
+              sets.manifest(fileSetName, Long.toString(version.number())),
               () -> "reading version " + version.number(),
               reply);
       entries.put(

@@ -24,7 +24,7 @@ final class FileSetJson {
    */
   static boolean isInSync(FileSetStatus set) {
     return set.current() != null
-        && set.members().stream().allMatch(member -> member.reachable() && member.equal());
+        && set.members().stream().allMatch(member -> member.reachable() && member.inSync());
   }
 
   /** Returns the JSON output of {@code files status}. */
@@ -38,7 +38,7 @@ final class FileSetJson {
               .put("path", set.set().path().toString())
               .put("equal", isInSync(set));
       node.set("current", versionJsonOrNull(set.current()));
-      node.set("coming", versionJsonOrNull(set.coming()));
+      node.set("coming", versionJsonOrNull(set.versionBeingRolledOut()));
       ArrayNode members = node.putArray("members");
       set.members().forEach(member -> members.add(memberJson(member)));
     }
@@ -49,11 +49,11 @@ final class FileSetJson {
     return JSON.objectNode()
         .put("name", member.name())
         .put("reachable", member.reachable())
-        .put("equal", member.equal())
+        .put("equal", member.inSync())
         .put("number", member.version())
         .put("digest", member.digest() == null ? null : member.digest().toString())
-        .put("readAt", member.readMs() == 0 ? null : formatTime(member.readMs()))
-        .put("text", member.text());
+        .put("readAt", member.lastFullScanMs() == 0 ? null : formatTime(member.lastFullScanMs()))
+        .put("text", member.mismatchReason());
   }
 
   /**
@@ -68,11 +68,11 @@ final class FileSetJson {
       node.put("number", current == null ? null : current.number());
       node.put("at", current == null ? null : formatTime(current.atMs()));
       node.put("author", current == null ? null : current.author());
-      node.put("coming", set.coming() == null ? null : stateName(set.coming()));
+      node.put("coming", set.versionBeingRolledOut() == null ? null : stateName(set.versionBeingRolledOut()));
       node.put("members", set.members().size());
       ArrayNode differingMembers = node.putArray("apart");
       set.members().stream()
-          .filter(member -> !member.reachable() || !member.equal())
+          .filter(member -> !member.reachable() || !member.inSync())
           .forEach(member -> differingMembers.add(member.name()));
     }
     return list;

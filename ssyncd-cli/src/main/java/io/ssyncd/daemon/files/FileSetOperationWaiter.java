@@ -74,16 +74,16 @@ final class FileSetOperationWaiter {
             .filter(each -> each.set().name().equals(name))
             .findFirst()
             .orElse(null);
-    if (status == null || status.coming() == null) {
+    if (status == null || status.versionBeingRolledOut() == null) {
       return "reading the files";
     }
     List<String> pendingMembers =
         status.members().stream()
-            .filter(member -> member.reachable() && !member.text().isEmpty())
-            .map(member -> member.name() + " (" + member.text() + ")")
+            .filter(member -> member.reachable() && !member.mismatchReason().isEmpty())
+            .map(member -> member.name() + " (" + member.mismatchReason() + ")")
             .toList();
     String stage =
-        switch (status.coming().state()) {
+        switch (status.versionBeingRolledOut().state()) {
           case STAGED -> "members are fetching and checking the new version of the file set";
           case LIVE -> "members are reloading their services one at a time";
           default -> "the change to the file set is complete";

@@ -77,12 +77,12 @@ final class FileSetPublishHandlers {
      * contents to all members.
      */
     private static Optional<Path> parseSourceDirectory(
-        ObjectNode request, ControlClientCredentials access)
+        ObjectNode request, ControlClientCredentials credentials)
         throws NotPermittedException, RefusedException {
       if (!request.hasNonNull("from")) {
         return Optional.empty();
       }
-      if (!access.isRootOrDaemonUser()) {
+      if (!credentials.isRootOrDaemonUser()) {
         throw new NotPermittedException(
             "only root may use --from, because that option can publish any directory that the"
                 + " daemon can read. Omit --from to publish the file set's own directory");
@@ -133,7 +133,7 @@ final class FileSetPublishHandlers {
         throw new IllegalArgumentException(
             "the version must be a number that ssyncdctl files history lists");
       }
-      awaitPublicationAndReply(sets, set, sets.restore(name, version), /* dryRun= */ false, reply);
+      awaitPublicationAndReply(sets, set, sets.republishEarlierVersion(name, version), /* dryRun= */ false, reply);
     }
   }
 

@@ -46,8 +46,8 @@ final class SystemdSandboxCheck {
         readCapabilityBoundingSet(Path.of("/proc/self/status")), SystemdSandboxCheck::isReadOnly);
   }
 
-  private static long readCapabilityBoundingSet(Path status) {
-    try (var lines = Files.lines(status)) {
+  private static long readCapabilityBoundingSet(Path procStatusFile) {
+    try (var lines = Files.lines(procStatusFile)) {
       return lines
           .filter(line -> line.startsWith("CapBnd:"))
           .map(line -> Long.parseUnsignedLong(line.substring("CapBnd:".length()).strip(), 16))

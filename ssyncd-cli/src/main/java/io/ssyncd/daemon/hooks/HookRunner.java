@@ -173,7 +173,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
       QueuedHook oldest = queue.removeFirst();
       skipped++;
       skippedNanos = System.nanoTime();
-      incrementCounter(oldest.event(), SKIPPED);
+      incrementHookRunCount(oldest.event(), SKIPPED);
       log.warn(
           "Skipped a run of hook {}, because {} runs are already queued.",
           oldest.event().configKey(),
@@ -240,39 +240,39 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
     }
   }
 
-  private void recordResult(QueuedHook run, ProgramRun.End outcome) {
-    String name = run.event().configKey();
+  private void recordResult(QueuedHook hook, ProgramRun.End outcome) {
+    String name = hook.event().configKey();
     boolean succeeded = outcome.result() == ProgramRun.Result.OK;
     outcome
         .output()
         .forEach(line -> log.info("Output of hook {}: {}", name, Redaction.markPrivate(line)));
     if (succeeded) {
-      log.info("Hook {} completed for event {}.", name, run.variables().get("EVENT"));
+      log.info("Hook {} completed for event {}.", name, hook.variables().get("EVENT"));
     } else {
-      log.warn("Hook {} ({}) failed: {}", name, run.command().get(0), outcome.text());
+      log.warn("Hook {} ({}) failed: {}", name, hook.command().get(0), outcome.text());
     }
     lock.lock();
     try {
       running = false;
-      incrementCounter(
-          run.event(), outcome.result().name().toLowerCase(Locale.ROOT).replace('_', '-'));
+      incrementHookRunCount(
+          hook.event(), outcome.result().name().toLowerCase(Locale.ROOT).replace('_', '-'));
       if (succeeded) {
-        failures.remove(run.event());
-      } else if (config.commands().containsKey(run.event())) {
+        failures.remove(hook.event());
+      } else if (config.commands().containsKey(hook.event())) {
         failures.put(
-            run.event(), "hooks." + name + " (" + run.command().get(0) + "): " + outcome.text());
+            hook.event(), "hooks." + name + " (" + hook.command().get(0) + "): " + outcome.text());
       }
     } finally {
       lock.unlock();
     }
   }
 
-  private void incrementCounter(HookEvent event, String result) {
+  private void incrementHookRunCount(HookEvent event, String result) {
     counts.merge(new HookEventAndResult(event.configKey(), result), 1L, Long::sum);
   }
 
   /** Returns the number of hook runs since the daemon started, by event and result. */
-  public SortedMap<HookEventAndResult, Long> counts() {
+  public SortedMap<HookEventAndResult, Long> runCountsByEventAndResult() {
     lock.lock();
     try {
       return new TreeMap<>(counts);

@@ -119,7 +119,7 @@ public final class ImportHandler implements ControlHandler {
   private void runImportAndReply(ImportRun run, ControlResponse reply)
       throws IOException, InterruptedException {
     try {
-      ImportReport report = runAndReleasePermit(run, reply);
+      ImportReport report = runImportThenAllowNextImport(run, reply);
       log.info("The import from the legacy master {} is complete.", report.master());
       reply.sendResult(ImportJson.exitCode(report), ImportJson.toJson(report));
     } catch (ImportOverException | MasterAbsentException e) {
@@ -138,7 +138,7 @@ public final class ImportHandler implements ControlHandler {
    * Runs the import, then releases the semaphore that allows only one import at a time. The release
    * precedes the response, so that the client can start another import immediately.
    */
-  private ImportReport runAndReleasePermit(ImportRun run, ControlResponse reply)
+  private ImportReport runImportThenAllowNextImport(ImportRun run, ControlResponse reply)
       throws IOException, InterruptedException, ImportOverException, MasterAbsentException {
     try {
       return run.run(new ClientProgressReporter(reply));

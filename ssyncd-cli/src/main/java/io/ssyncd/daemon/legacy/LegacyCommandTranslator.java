@@ -72,20 +72,20 @@ public final class LegacyCommandTranslator {
     return text;
   }
 
-  private void executeWriteCommand(LegacyControlRequest request, ResponseBuffer text)
+  private void executeWriteCommand(LegacyControlRequest request, ResponseBuffer response)
       throws IOException {
-    String name = request.name();
+    String name = request.farmOrTableName();
     switch (request.command()) {
       case START_HTTP -> {
         CapturedReply reply =
             dispatchAndCaptureReply(newRequestForRecordKind("start", "http", name), item -> {});
-        text.add(reply.wasReplicationStoppedBeforeCommand() ? "starting http sync service\n" : "");
-        text.add(reply.isSuccess() ? "http farm added" : "error adding http farm listener");
+        response.add(reply.wasReplicationStoppedBeforeCommand() ? "starting http sync service\n" : "");
+        response.add(reply.isSuccess() ? "http farm added" : "error adding http farm listener");
       }
       case STOP_HTTP -> {
         CapturedReply reply =
             dispatchAndCaptureReply(newRequestForRecordKind("stop", "http", name), item -> {});
-        text.add(
+        response.add(
             reply.wasReplicationStoppedBeforeCommand()
                 ? "http sync service not running\n"
                 : "http farm removed");
@@ -93,7 +93,7 @@ public final class LegacyCommandTranslator {
       case START_RECENT -> {
         CapturedReply reply =
             dispatchAndCaptureReply(newRequestForRecordKind("start", "recent", null), item -> {});
-        text.add(
+        response.add(
             reply.wasReplicationStoppedBeforeCommand() || !reply.isSuccess()
                 ? ""
                 : "recent sync service is already running");
@@ -101,49 +101,49 @@ public final class LegacyCommandTranslator {
       case STOP_RECENT -> {
         CapturedReply reply =
             dispatchAndCaptureReply(newRequestForRecordKind("stop", "recent", null), item -> {});
-        text.add(
+        response.add(
             reply.wasReplicationStoppedBeforeCommand()
                 ? "recent sync service not running\n"
                 : "stopping recent sync service\n");
       }
       case SHOW_HTTP ->
           dispatchAndCaptureReply(
-              newRequestForRecordKind("show", "http", null), text.listing::writeSession);
+              newRequestForRecordKind("show", "http", null), response.listing::writeSession);
       case SHOW_RECENT ->
           dispatchAndCaptureReply(
-              newRequestForRecordKind("show", "recent", null), text.listing::writeRecentEntry);
+              newRequestForRecordKind("show", "recent", null), response.listing::writeRecentEntry);
       case COUNT_HTTP ->
           dispatchAndCaptureReply(
-              newRequestForRecordKind("count", "http", null), text.listing::writeCount);
+              newRequestForRecordKind("count", "http", null), response.listing::writeCount);
       case COUNT_RECENT ->
           dispatchAndCaptureReply(
-              newRequestForRecordKind("count", "recent", null), text.listing::writeCount);
+              newRequestForRecordKind("count", "recent", null), response.listing::writeCount);
       case CLEAR_HTTP ->
           dispatchAndCaptureReply(newRequestForRecordKind("clear", "http", null), item -> {});
       case CLEAR_RECENT ->
           dispatchAndCaptureReply(newRequestForRecordKind("clear", "recent", null), item -> {});
       case CLEAR_TABLE ->
-          text.add(
+          response.add(
               runTableCommandAndFormatResult(
                   newRequestForRecordKind("clear", "recent", name), "cleared", "clearing"));
       case WRITE_TABLE ->
-          text.add(
+          response.add(
               runTableCommandAndFormatResult(
                   buildWriteRequest("recent", name), "written", "writing"));
       case WRITE_HTTP ->
-          text.add(
+          response.add(
               dispatchAndCaptureReply(buildWriteRequest("http", null), item -> {}).isSuccess()
                   ? "http session data written correclty"
                   : "error writing http session data");
       case WRITE_RECENT ->
-          text.add(
+          response.add(
               "writing data"
                   + (dispatchAndCaptureReply(buildWriteRequest("recent", null), item -> {})
                           .isSuccess()
                       ? "recent data written correclty"
                       : "error writing recent data"));
       case MODE ->
-          text.add(
+          response.add(
               dispatchAndCaptureReply(newRequest("mode"), item -> {})
                   .result()
                   .path("mode")
@@ -153,7 +153,7 @@ public final class LegacyCommandTranslator {
       case SWITCH_BACKUP ->
           dispatchAndCaptureReply(newRequest("switch").put("to", "backup"), item -> {});
       case QUIT -> dispatchAndCaptureReply(newRequest("quit"), item -> {});
-      case UNKNOWN -> text.add("Command no found\n");
+      case UNKNOWN -> response.add("Command no found\n");
     }
   }
 

@@ -236,14 +236,14 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
     }
   }
 
-  private static Optional<FarmConfig> readFarmConfig(Path file, String name) {
+  private static Optional<FarmConfig> readFarmConfig(Path file, String farmName) {
     try {
-      return Optional.of(FarmConfig.read(file, name));
+      return Optional.of(FarmConfig.read(file, farmName));
     } catch (FarmConfigException e) {
       log.warn(
           "The import cannot read {}, the configuration of farm {}: {}",
           file,
-          name,
+          farmName,
           e.getMessage());
       return Optional.empty();
     }

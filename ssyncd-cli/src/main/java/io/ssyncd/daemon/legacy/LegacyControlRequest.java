@@ -18,9 +18,9 @@ import java.util.Optional;
  * </ul>
  *
  * @param command the requested operation
- * @param name the farm or table name; empty if the command takes no name
+ * @param farmOrTableName the farm or table name; empty if the command takes no name
  */
-record LegacyControlRequest(Command command, String name) {
+record LegacyControlRequest(Command command, String farmOrTableName) {
   /** The size of the longest request that the C++ ssyncd accepts. */
   static final int MAX_BYTES = 1024;
 
@@ -80,16 +80,16 @@ record LegacyControlRequest(Command command, String name) {
    * Returns the total request length from the header, 0 if more bytes are needed, or -1 if the
    * header is invalid.
    *
-   * @param bytes a buffer whose first {@code count} bytes have been received
+   * @param bytes a buffer whose first {@code receivedByteCount} bytes have been received
    */
-  static int parseLength(byte[] bytes, int count) {
+  static int parseRequestLength(byte[] bytes, int receivedByteCount) {
     int[] head = {0xef, 0xab, 7};
-    for (int i = 0; i < Math.min(count, head.length); i++) {
+    for (int i = 0; i < Math.min(receivedByteCount, head.length); i++) {
       if ((bytes[i] & 0xff) != head[i]) {
         return -1;
       }
     }
-    if (count < LENGTH_OFFSET + 2) {
+    if (receivedByteCount < LENGTH_OFFSET + 2) {
       return 0;
     }
     int length = bytes[LENGTH_OFFSET] & 0xff | (bytes[LENGTH_OFFSET + 1] & 0xff) << 8;

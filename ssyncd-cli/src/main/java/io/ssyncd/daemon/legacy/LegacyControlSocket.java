@@ -98,7 +98,7 @@ final class LegacyControlSocket implements AutoCloseable {
     try {
       closeIdleClients();
       LegacySocketFile now = file;
-      if (now != null && !now.isStillAtPath()) {
+      if (now != null && !now.pathStillRefersToThisSocket()) {
         now.close();
         file = null;
         log.warn("The legacy control socket {} was deleted. Re-creating it.", path);
@@ -204,7 +204,7 @@ final class LegacyControlSocket implements AutoCloseable {
         }
         length = -1;
       } else {
-        length = LegacyControlRequest.parseLength(in.array(), in.position());
+        length = LegacyControlRequest.parseRequestLength(in.array(), in.position());
       }
       if (length < 0) {
         return rejectMalformed(client);

@@ -94,7 +94,7 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
       throw new IOException(
           path + " is not a socket owned by this daemon's user, so it was not replaced");
     }
-    if (SocketProbe.hasListener(path)) {
+    if (SocketProbe.isAnyProcessListening(path)) {
       throw new IOException(path + " is in use by another running daemon, possibly the C++ ssyncd");
     }
     Files.delete(path);
@@ -106,7 +106,7 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
   }
 
   /** Returns whether the path still refers to this socket's inode. */
-  boolean isStillAtPath() {
+  boolean pathStillRefersToThisSocket() {
     try {
       return Files.exists(path, LinkOption.NOFOLLOW_LINKS)
           && inode.equals(readFileAttribute(path, "unix:ino"));
@@ -118,7 +118,7 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
   /** Closes the channel, and deletes the file unless the file has been replaced. */
   void close() throws IOException {
     channel.close();
-    if (isStillAtPath()) {
+    if (pathStillRefersToThisSocket()) {
       Files.deleteIfExists(path);
     }
   }

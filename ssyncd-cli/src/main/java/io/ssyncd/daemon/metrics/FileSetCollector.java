@@ -43,7 +43,7 @@ public final class FileSetCollector implements MultiCollector {
                             .map(
                                 member ->
                                     new Point(
-                                        member.reachable() && member.equal() ? 1 : 0,
+                                        member.reachable() && member.inSync() ? 1 : 0,
                                         Labels.of(
                                             "set", set.set().name(), "member", member.name())))))
         .gauge(
@@ -115,8 +115,8 @@ public final class FileSetCollector implements MultiCollector {
    * sample if the map lacks the counter, because reporting zero would be misleading.
    */
   private static Stream<Point> createSampleIfCounterExists(
-      Map<String, Long> counts, String name, double divisor) {
-    return Stream.ofNullable(counts.get(name))
+      Map<String, Long> counts, String counterName, double divisor) {
+    return Stream.ofNullable(counts.get(counterName))
         .map(count -> new Point(count / divisor, Labels.EMPTY));
   }
 }

@@ -19,11 +19,11 @@ final class MetricsBuilder {
   /** One sample of a metric, with its labels. */
   record Point(double value, Labels labels) {
     Point(double value, Feed feed) {
-      this(value, MetricsBuilder.labelsForFeed(feed));
+      this(value, MetricsBuilder.labelsForFarmOrTables(feed));
     }
   }
 
-  static Labels labelsForFeed(Feed feed) {
+  static Labels labelsForFarmOrTables(Feed feed) {
     return Labels.of("kind", feed.kind().word(), "feed", feed.name());
   }
 

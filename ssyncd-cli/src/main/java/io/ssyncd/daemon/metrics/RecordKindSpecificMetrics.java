@@ -19,17 +19,17 @@ final class RecordKindSpecificMetrics {
    * Adds the metrics that Pound, xt_recent and nftables each define for themselves to the
    * Prometheus scrape, sorted by name.
    */
-  static void addAllToScrape(List<NodeStatus.FeedStatus> feeds, MetricsBuilder builder) {
+  static void addAllToScrape(List<NodeStatus.FeedStatus> farmAndTableStatuses, MetricsBuilder builder) {
     SortedMap<String, Figure> byName = new TreeMap<>();
-    feeds.forEach(feed -> feed.figures().forEach(each -> byName.put(each.name(), each)));
-    byName.values().forEach(metric -> addMetricToScrape(metric, feeds, builder));
+    farmAndTableStatuses.forEach(feed -> feed.figures().forEach(each -> byName.put(each.name(), each)));
+    byName.values().forEach(metric -> addMetricToScrape(metric, farmAndTableStatuses, builder));
   }
 
   private static void addMetricToScrape(
-      Figure metric, List<NodeStatus.FeedStatus> feeds, MetricsBuilder builder) {
+      Figure metric, List<NodeStatus.FeedStatus> farmAndTableStatuses, MetricsBuilder builder) {
     String name = "ssyncd_" + metric.name();
     Stream<Point> points =
-        feeds.stream()
+        farmAndTableStatuses.stream()
             .flatMap(
                 feed ->
                     feed.figures().stream()

@@ -31,7 +31,7 @@ final class SinkMetrics {
                             state ->
                                 new Point(
                                     feed.sink().state().equals(state) ? 1 : 0,
-                                    MetricsBuilder.labelsForFeed(feed.feed())
+                                    MetricsBuilder.labelsForFarmOrTables(feed.feed())
                                         .add("state", state)))));
     builder.gauge(
         "ssyncd_sink_state_since_timestamp_seconds",
@@ -45,12 +45,12 @@ final class SinkMetrics {
     builder.gauge(
         "ssyncd_sink_last_write_records",
         "Records in the last write to Pound or the kernel, by outcome and by farm, table or map.",
-        status.feeds().stream().flatMap(SinkMetrics::recordsByWriteResultSamples));
+        status.feeds().stream().flatMap(SinkMetrics::createRecordCountSamplesByWriteResult));
     builder.gauge(
         "ssyncd_sink_last_write_passed_over",
         "Records that the last write to Pound or the kernel skipped, by reason. Skipping expired"
             + " records is harmless.",
-        status.feeds().stream().flatMap(SinkMetrics::skippedRecordsByReasonSamples));
+        status.feeds().stream().flatMap(SinkMetrics::createSkippedRecordSamplesByReason));
     builder.counter(
         "ssyncd_sink_writes",
         "Completed writes to Pound or the kernel.",
@@ -66,7 +66,7 @@ final class SinkMetrics {
         .map(at -> new Point(at.toEpochMilli() / 1e3, feed.feed()));
   }
 
-  private static Stream<Point> recordsByWriteResultSamples(FeedStatus feed) {
+  private static Stream<Point> createRecordCountSamplesByWriteResult(FeedStatus feed) {
     return feed.sink().lastReports().stream()
         .flatMap(
             report ->
@@ -79,7 +79,7 @@ final class SinkMetrics {
                     new Point(report.extra(), scopeLabels(report).add("result", "extra"))));
   }
 
-  private static Stream<Point> skippedRecordsByReasonSamples(FeedStatus feed) {
+  private static Stream<Point> createSkippedRecordSamplesByReason(FeedStatus feed) {
     return feed.sink().lastReports().stream()
         .flatMap(
             report ->

@@ -21,7 +21,7 @@ final class PairMasterStartup {
     String cluster = randomClusterName();
     String name =
         memberConfig.identity().map(Identity::member).orElseGet(HostNetwork::defaultMemberName);
-    Settings settings = memberConfig.masterSettings(cluster, name);
+    Settings settings = memberConfig.settingsForNewCluster(cluster, name);
     memberConfig
         .savedOptions()
         .withMembers(new TreeMap<>())

@@ -232,7 +232,7 @@ record PairMemberConfig(
   }
 
   /** Returns the settings for joining or rejoining an existing cluster. */
-  Settings backupSettings(String cluster, String name, SortedMap<String, MemberAddress> members)
+  Settings settingsForJoiningCluster(String cluster, String name, SortedMap<String, MemberAddress> members)
       throws PairStartupException {
     return buildSettings(cluster, name, members, /* forceNewCluster= */ false);
   }
@@ -244,7 +244,7 @@ record PairMemberConfig(
    * @param cluster the new cluster's name
    * @param name this member's name
    */
-  Settings masterSettings(String cluster, String name) throws PairStartupException {
+  Settings settingsForNewCluster(String cluster, String name) throws PairStartupException {
     return buildSettings(cluster, name, new TreeMap<>(), identity().isPresent());
   }
 

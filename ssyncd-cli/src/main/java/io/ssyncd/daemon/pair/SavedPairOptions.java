@@ -67,7 +67,7 @@ record SavedPairOptions(
         master, bind, keyFile, insecure, poundConfig, poundSockets, newMembers);
   }
 
-  private static Path file(Path directory) {
+  private static Path optionsFilePath(Path directory) {
     return directory.resolve("pair");
   }
 
@@ -76,12 +76,12 @@ record SavedPairOptions(
    * belongs to a member in pair mode (two members without a configuration file).
    */
   static boolean existsIn(Path directory) {
-    return Files.exists(file(directory));
+    return Files.exists(optionsFilePath(directory));
   }
 
   /** Reads the saved options, or returns {@link #NONE} if the file does not exist. */
   static SavedPairOptions read(Path directory) throws PairStartupException {
-    Path file = file(directory);
+    Path file = optionsFilePath(directory);
     try {
       if (Files.size(file) > MAX_BYTES) {
         throw new PairStartupException(
@@ -145,7 +145,7 @@ record SavedPairOptions(
           "members." + ConfigUtil.quoteString(member.getKey()),
           Optional.of(member.getValue().text()));
     }
-    Path file = file(directory);
+    Path file = optionsFilePath(directory);
     Path next = file.resolveSibling("pair.next");
     try {
       OwnFiles.makeDirectory(directory);

@@ -165,7 +165,7 @@ final class ConfigSection implements KindSettings {
       addProblem(origin, key, "is missing");
       return "";
     }
-    return reportIfEmpty(
+    return reportProblemIfSetToEmptyString(
         key, readAndRecordEffectiveValue(key, "", () -> valueAsConfig(key).getString("v")));
   }
 
@@ -173,7 +173,7 @@ final class ConfigSection implements KindSettings {
    * Returns the text, and records an error if the key is set to an empty string, as can happen with
    * an unset variable.
    */
-  private String reportIfEmpty(String key, String text) {
+  private String reportProblemIfSetToEmptyString(String key, String text) {
     if (text.isEmpty() && has(key)) {
       addProblem(originOf(key), key, "is empty");
     }
@@ -232,7 +232,7 @@ final class ConfigSection implements KindSettings {
 
   @Override
   public Path path(String key, String fallback) {
-    String text = reportIfEmpty(key, string(key, fallback));
+    String text = reportProblemIfSetToEmptyString(key, string(key, fallback));
     keyRecorder.recordOptionalKey(pathOf(key), "path", fallback);
     try {
       return Path.of(text);

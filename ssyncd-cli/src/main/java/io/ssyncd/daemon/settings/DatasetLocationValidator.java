@@ -104,13 +104,13 @@ final class DatasetLocationValidator {
   }
 
   private void validateBtrfsLocations(ConfigSection section) {
-    reservePath(section, "btrfs");
+    validateAndReserveConfiguredPath(section, "btrfs");
     if (btrfsCopies.add(section.path("copies", ""))) {
-      reservePath(section, "copies");
+      validateAndReserveConfiguredPath(section, "copies");
     }
   }
 
-  private void reservePath(ConfigSection section, String key) {
+  private void validateAndReserveConfiguredPath(ConfigSection section, String key) {
     paths
         .validateAndReservePath(section.qualifiedName(key), section.path(key, ""), Map.of())
         .ifPresent(why -> section.wrong(key, why));

@@ -23,7 +23,7 @@ public final class ReloadableKeys {
    * a restart. These are the keys below {@code follower}, {@code cluster.members}, and the section
    * of each record type, such as {@code http}.
    */
-  public static String replicationKeyPattern() {
+  public static String reloadableReplicationKeysRegex() {
     return RecordKinds.all().keySet().stream()
         .map(Kind::word)
         .collect(Collectors.joining("|", "(follower|cluster\\.members|", ")\\..*"));
@@ -33,7 +33,7 @@ public final class ReloadableKeys {
    * Returns a regular expression for the reloadable keys of a file set that existed when the daemon
    * started.
    */
-  public static String fileSetKeyPattern(String name) {
+  public static String reloadableFileSetKeysRegex(String name) {
     return Pattern.quote(ConfigUtil.joinPath("files", "sets", name))
         + "\\.(check|reload|collect|only|exclude|settle|keep)";
   }
@@ -44,7 +44,7 @@ public final class ReloadableKeys {
    * @param path the key as written in the documentation, with placeholders such as {@code NAME}
    */
   static boolean isReloadable(String path) {
-    return Stream.of(HOOKS, CONTROL, METRICS, replicationKeyPattern(), fileSetKeyPattern("NAME"))
+    return Stream.of(HOOKS, CONTROL, METRICS, reloadableReplicationKeysRegex(), reloadableFileSetKeysRegex("NAME"))
         .anyMatch(path::matches);
   }
 }

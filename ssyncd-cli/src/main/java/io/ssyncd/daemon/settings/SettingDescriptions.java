@@ -20,7 +20,7 @@ final class SettingDescriptions {
     addClusterKeys();
     RecordKinds.all()
         .keySet()
-        .forEach(kind -> SettingsReference.descriptions(kind).forEach(TEXTS::put));
+        .forEach(kind -> SettingsReference.descriptionsByConfigKey(kind).forEach(TEXTS::put));
     addPromotionKeys();
     addFileSetKeys();
     addDatasetKeys();

@@ -18,57 +18,57 @@ final class SettingTypeOverrides {
   private final Map<String, KeySpec> overrides = new HashMap<>();
 
   private SettingTypeOverrides() {
-    addOptional("control.mode", "octal mode", "0660");
-    addOptional("control.group", "group name", "the daemon's group");
-    addOptional("control.viewers", "group name", "");
-    addOptional("control.secrets", "group name", "");
-    addOptional("control.legacy-socket", "path", "");
-    addOptional("legacy.listen", "HOST:PORT", "");
-    addRequired("cluster.members.NAME.address", "HOST:PORT");
-    addOptional("cluster.key-file", "path", "");
-    addOptional("cluster.tls.certificate", "path", "");
-    addOptional("cluster.tls.key", "path", "");
-    addOptional("cluster.tls.ca", "path", "");
-    addOptional("http.farms.FARM.config", "path", "from http.config-pattern");
-    addOptional("http.farms.FARM.poundctl.program", "path", "");
-    addOptional("http.farms.FARM.poundctl.socket", "path", "");
-    addOptional("http.farms.FARM.materialise", STANDBY_SYNC_MODES, "from http.materialise");
-    addOptional("http.materialise", STANDBY_SYNC_MODES, "continuous");
-    addOptional("recent.conntrack", "auto, off or a path", "auto");
-    addOptional("recent.policies.GLOB.seconds", SECONDS, "");
-    addOptional("recent.materialise", STANDBY_SYNC_MODES, "continuous");
-    addRequired("nft.from-recent.MAP.seconds", SECONDS);
-    addOptional("nft.materialise", STANDBY_SYNC_MODES, "continuous");
-    addOptional("promotion.track-file", "path", "");
-    addOptional("promotion.notify-fifo", "path", "");
-    addOptional("promotion.instances", "list", "all instances");
-    addOptional(
+    overrideOptionalKey("control.mode", "octal mode", "0660");
+    overrideOptionalKey("control.group", "group name", "the daemon's group");
+    overrideOptionalKey("control.viewers", "group name", "");
+    overrideOptionalKey("control.secrets", "group name", "");
+    overrideOptionalKey("control.legacy-socket", "path", "");
+    overrideOptionalKey("legacy.listen", "HOST:PORT", "");
+    overrideRequiredKey("cluster.members.NAME.address", "HOST:PORT");
+    overrideOptionalKey("cluster.key-file", "path", "");
+    overrideOptionalKey("cluster.tls.certificate", "path", "");
+    overrideOptionalKey("cluster.tls.key", "path", "");
+    overrideOptionalKey("cluster.tls.ca", "path", "");
+    overrideOptionalKey("http.farms.FARM.config", "path", "from http.config-pattern");
+    overrideOptionalKey("http.farms.FARM.poundctl.program", "path", "");
+    overrideOptionalKey("http.farms.FARM.poundctl.socket", "path", "");
+    overrideOptionalKey("http.farms.FARM.materialise", STANDBY_SYNC_MODES, "from http.materialise");
+    overrideOptionalKey("http.materialise", STANDBY_SYNC_MODES, "continuous");
+    overrideOptionalKey("recent.conntrack", "auto, off or a path", "auto");
+    overrideOptionalKey("recent.policies.GLOB.seconds", SECONDS, "");
+    overrideOptionalKey("recent.materialise", STANDBY_SYNC_MODES, "continuous");
+    overrideRequiredKey("nft.from-recent.MAP.seconds", SECONDS);
+    overrideOptionalKey("nft.materialise", STANDBY_SYNC_MODES, "continuous");
+    overrideOptionalKey("promotion.track-file", "path", "");
+    overrideOptionalKey("promotion.notify-fifo", "path", "");
+    overrideOptionalKey("promotion.instances", "list", "all instances");
+    overrideOptionalKey(
         "promotion.follow-vip",
         "true or false",
         "true if promotion.vip or promotion.notify-fifo is set and promotion.track-file is not;"
             + " otherwise false");
-    addOptional("files.sets.NAME.members", "list", "all balancers");
-    addOptional("files.sets.NAME.check", COMMAND, "");
-    addOptional("files.sets.NAME.reload", COMMAND, "");
-    addOptional("files.sets.NAME.collect", "one of auto, by-hand", "auto");
-    addOptional("data.min-free", "percentage, 0 % to 99 %", "10 %");
-    addOptional("data.limit", "rate of at least 1 kB/s, or off", "50 MB/s");
-    addOptional("data.sets.NAME.btrfs", "path", "");
+    overrideOptionalKey("files.sets.NAME.members", "list", "all balancers");
+    overrideOptionalKey("files.sets.NAME.check", COMMAND, "");
+    overrideOptionalKey("files.sets.NAME.reload", COMMAND, "");
+    overrideOptionalKey("files.sets.NAME.collect", "one of auto, by-hand", "auto");
+    overrideOptionalKey("data.min-free", "percentage, 0 % to 99 %", "10 %");
+    overrideOptionalKey("data.limit", "rate of at least 1 kB/s, or off", "50 MB/s");
+    overrideOptionalKey("data.sets.NAME.btrfs", "path", "");
     for (HookEvent event : HookEvent.values()) {
-      addOptional("hooks." + event.configKey(), COMMAND, "");
+      overrideOptionalKey("hooks." + event.configKey(), COMMAND, "");
     }
-    addOptional("metrics.listen", "HOST:PORT or off", "127.0.0.1:7780");
+    overrideOptionalKey("metrics.listen", "HOST:PORT or off", "127.0.0.1:7780");
   }
 
   static Map<String, KeySpec> all() {
     return Map.copyOf(new SettingTypeOverrides().overrides);
   }
 
-  private void addOptional(String path, String type, String defaultValue) {
+  private void overrideOptionalKey(String path, String type, String defaultValue) {
     overrides.put(path, KeySpec.optionalKey(type, defaultValue));
   }
 
-  private void addRequired(String path, String type) {
+  private void overrideRequiredKey(String path, String type) {
     overrides.put(path, KeySpec.requiredKey(type));
   }
 }

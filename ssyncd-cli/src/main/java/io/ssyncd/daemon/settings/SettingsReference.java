@@ -88,7 +88,7 @@ public final class SettingsReference {
    * Returns the description of each configuration key of a record kind, in the order of the kind's
    * resource file.
    */
-  static Map<String, String> descriptions(Kind kind) {
+  static Map<String, String> descriptionsByConfigKey(Kind kind) {
     Map<String, String> texts = new LinkedHashMap<>();
     collectDescriptions(kind.word(), loadSampleConfigSection(kind), texts);
     return texts;

@@ -16,7 +16,7 @@ class ImportProgressPrinterTest {
   /** Regression test: Ctrl-C took ten seconds when the tool had not yet reached a daemon. */
   @Test
   @Timeout(value = 8, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-  void interruptReturnsImmediatelyIfImportHasNotStarted() {
+  void ctrlCExitsImmediatelyIfImportHasNotStarted() {
     ByteArrayOutputStream output = new ByteArrayOutputStream();
     PrintStream out = new PrintStream(output, true, StandardCharsets.UTF_8);
     try (ImportProgressPrinter text =

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class PurgeTextTest {
   @Test
-  void listsPurgedRecordsAndMembersThatErasedThem() throws IOException {
+  void showsPurgeCountsAndWhichMembersErasedRecordsFromDisk() throws IOException {
     assertThat(
             PurgeCommand.formatResult(
                 new PurgeResponse(

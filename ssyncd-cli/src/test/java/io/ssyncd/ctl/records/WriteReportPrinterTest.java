@@ -20,7 +20,7 @@ class WriteReportPrinterTest {
    * truncated.
    */
   @Test
-  void dryRunReportsNumberOfUnlistedChanges() throws Exception {
+  void dryRunReportsHowManyChangesItsTruncatedListOmits() throws Exception {
     assertThat(
             report(
                 "{'kind':'recent','scope':'T1','applied':1000,'removed':1,'extra':3,"

@@ -36,7 +36,7 @@ class LegacyOutputTest {
   @TempDir Path dir;
 
   @Test
-  void printsServiceStartedOnlyWhenFirstHttpFarmStarts() throws Exception {
+  void startHttpPrintsLegacyStartupMessageOnlyForFirstFarm() throws Exception {
     assertThat(
             stdout(
                 (request, reply) -> reply.sendResult(0, resultWithFirstFlag(true)),

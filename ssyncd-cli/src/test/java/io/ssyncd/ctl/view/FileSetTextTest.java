@@ -125,7 +125,7 @@ class FileSetTextTest {
   }
 
   @Test
-  void historyLabelsLiveRefusedAndDryRunVersions() throws Exception {
+  void historyMarksEachVersionAsLiveRefusedOrDryRun() throws Exception {
     String refused =
         "'number': 1050, 'base': 1042, 'author': 'lb2', 'note': '', 'at': '2026-01-01T00:01:00Z',"
             + " 'state': 'dropped', 'why': 'lb1: no backend x'";

@@ -182,7 +182,7 @@ class LayoutsTest {
   }
 
   @Test
-  void statusSaysWhetherFailoverWouldFailRequestsOrMoveClients() {
+  void statusWarnsIfFailoverWouldBreakRequestsOrLoseStickiness() {
     ObjectNode status = readyStatus();
     addReadinessProblem(status, 1, "http f1", "state-lost");
     assertThat(headline(status, ExitCode.DEGRADED))
@@ -198,7 +198,7 @@ class LayoutsTest {
   }
 
   @Test
-  void statusBlamesClusterPortOrUnreachableVotersWhenQuorumIsLost() {
+  void statusSuggestsLikelyCauseWhenQuorumIsLost() {
     ObjectNode status = readyStatus().put("quorum", false);
     assertThat(headline(status, ExitCode.NO_QUORUM))
         .startsWith("NO QUORUM")

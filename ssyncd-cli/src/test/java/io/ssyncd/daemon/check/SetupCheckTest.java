@@ -44,7 +44,7 @@ class SetupCheckTest {
   }
 
   @Test
-  void warnsWhenMemberAddressIsWronglyLoopbackOrNotLocal() throws SettingsException {
+  void warnsIfOwnAddressIsNotLocalOrOnlySomeMembersUseLoopback() throws SettingsException {
     assertThat(findings("127.0.1.1", "203.0.113.2")).containsExactly("address-loopback lb1");
     assertThat(findings("203.0.113.1", "127.0.1.1"))
         .containsExactly("address-not-local lb1", "address-loopback lb2");

@@ -55,7 +55,7 @@ public class SessionLocationOutputTest {
   }
 
   @Test
-  void showReportsPoundPositionsAndServiceNames() throws Exception {
+  void showCommandReportsListenerServiceAndBackendOfEachSession() throws Exception {
     List<JsonNode> items = items("show", "kind", "http");
 
     assertThat(items)

@@ -99,7 +99,7 @@ final class FakeFileSets implements FileSets {
   }
 
   @Override
-  public CompletableFuture<FileSetVersion> restore(String name, long version) {
+  public CompletableFuture<FileSetVersion> republishEarlierVersion(String name, long version) {
     receivedCalls.add("restore " + name + " " + version);
     return nextResult;
   }

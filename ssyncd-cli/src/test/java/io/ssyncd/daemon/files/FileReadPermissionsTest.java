@@ -20,7 +20,7 @@ class FileReadPermissionsTest {
     Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
     Files.setPosixFilePermissions(root, PosixFilePermissions.fromString(modeOfRoot));
     return new FileReadPermissions(root, new Manifest(List.of(tree)))
-        .effectiveGroupAndOtherReadBits(tree[tree.length - 1]);
+        .maskOfWhoCanReadFile(tree[tree.length - 1]);
   }
 
   private TreeEntry file(String path, int mode) {
@@ -49,14 +49,14 @@ class FileReadPermissionsTest {
   }
 
   @Test
-  void fileWithUnknownParentPermissionsIsPrivate() {
+  void fileIsTreatedAsOwnerOnlyIfDirectoryPermissionsAreUnknown() {
     TreeEntry file = file("f", 0644);
     FileReadPermissions readers =
         new FileReadPermissions(dir.resolve("none"), new Manifest(List.of(file)));
-    assertThat(readers.effectiveGroupAndOtherReadBits(file)).isZero();
+    assertThat(readers.maskOfWhoCanReadFile(file)).isZero();
     assertThat(
             new FileReadPermissions(dir, Manifest.EMPTY)
-                .effectiveGroupAndOtherReadBits(file("d/f", 0644)))
+                .maskOfWhoCanReadFile(file("d/f", 0644)))
         .isZero();
   }
 }

@@ -131,7 +131,7 @@ class FileSetCommandsTest {
   }
 
   @Test
-  void failedCheckIsPermanentErrorButConflictIsRetryable() throws Exception {
+  void publishIsRetryableAfterConflictButNotAfterFailedCheckCommand() throws Exception {
     sets.nextResult =
         CompletableFuture.failedFuture(
             new RefusedException(

@@ -14,7 +14,7 @@ class LegacyCommandTranslatorTest {
 
   /** Regression test: every session with a secret key was listed with the key "null". */
   @Test
-  void showsHashedNameInsteadOfSecretKey() throws IOException {
+  void showsHashInsteadOfSecretSessionKey() throws IOException {
     ObjectNode item = JSON.objectNode().put("scope", "f1").put("listener", 0).put("service", 0);
     item.putNull("key").put("name", "1a2b3c4d");
     item.put("lastAccessMs", 5_000).put("address", "10.0.0.1:80");
@@ -49,7 +49,7 @@ class LegacyCommandTranslatorTest {
    * gigabyte.
    */
   @Test
-  void truncatesResponsesWhenSharedMemoryLimitIsReached() throws IOException {
+  void truncatesResponseWhenUnreadResponsesUseTooMuchMemory() throws IOException {
     ObjectNode item = JSON.objectNode().put("scope", "f1").put("listener", 0).put("service", 0);
     item.put("key", "k".repeat(1_000)).put("lastAccessMs", 5_000).put("address", "10.0.0.1");
     LegacyCommandTranslator translator =

@@ -125,7 +125,7 @@ class StatusPageTest {
   }
 
   @Test
-  void historyStartsWithTheFirstSample() throws IOException {
+  void hourlyHistoryIsServedAsSoonAsOneSampleExists() throws IOException {
     page.takeSample();
 
     assertThat(sendRequest("GET /hour.json", "Host: lb1"))

@@ -102,7 +102,7 @@ class DataSectionTest {
   }
 
   @Test
-  void pathListedAsUnreplicatedIncludesItsSubdirectories() throws Exception {
+  void excludingPathFromReplicationAlsoExcludesItsSubdirectories() throws Exception {
     Dataset set =
         read("sets.a { zfs = t/a, copies = t/c, unreplicated = [var/cache/] }").sets().get(0);
 

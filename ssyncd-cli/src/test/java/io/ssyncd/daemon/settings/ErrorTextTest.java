@@ -20,7 +20,7 @@ class ErrorTextTest {
   }
 
   @Test
-  void omitsClassNames() {
+  void errorMessageOmitsExceptionClassNames() {
     assertThat(ErrorText.describe(new IOException(new IOException("Broken pipe"))))
         .isEqualTo("Broken pipe");
     assertThat(ErrorText.describe(new ClosedChannelException()))

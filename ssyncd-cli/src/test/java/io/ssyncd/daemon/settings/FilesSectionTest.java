@@ -233,7 +233,7 @@ class FilesSectionTest {
   }
 
   @Test
-  void plainTextReplicationBetweenHostsRequiresOptIn() throws Exception {
+  void unencryptedFileReplicationBetweenHostsRequiresOptIn() throws Exception {
     String sets = "sets { x { path = /srv/x } }";
     assertThat(problems("192.0.2.1:1", "", sets))
         .singleElement()

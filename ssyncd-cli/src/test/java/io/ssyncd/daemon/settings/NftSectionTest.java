@@ -94,7 +94,7 @@ class NftSectionTest {
   }
 
   @Test
-  void openingNftEndpointFailsWithoutConfiguredMaps() throws Exception {
+  void nftReplicationFailsToStartWhenNoMapsAreConfigured() throws Exception {
     NftEndpoints endpoints = read("").kind(NftEndpoints.class);
     assertThatThrownBy(() -> endpoints.open(new Feed(Kind.NFT, "*")))
         .hasMessageStartingWith("nft.maps must list");

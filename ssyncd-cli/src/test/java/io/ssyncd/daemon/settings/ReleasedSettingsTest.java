@@ -49,7 +49,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * meaning.
  */
 class ReleasedSettingsTest {
-  private static final String ALL = "io.ssyncd.testkit.release.Releases#all";
+  private static final String ALL = "io.ssyncd.testkit.release.Releases#allVersions";
   private static final String RECORDED =
       "io.ssyncd.testkit.release.Releases#releasesWithRecordedData";
   private static final Feed MAPS = new Feed(Kind.NFT, Feed.ALL_TABLES);
@@ -165,7 +165,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(ALL)
-  void readsPromotionSettings(String release) throws Exception {
+  void readsFailoverAndKeepalivedSettings(String release) throws Exception {
     Settings settings = read(release);
     NodeConfig.Promotion promotion = settings.node().promotion();
     assertThat(promotion.write()).containsExactly(Kind.RECENT, Kind.HTTP);

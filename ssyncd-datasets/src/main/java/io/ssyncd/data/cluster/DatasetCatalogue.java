@@ -105,7 +105,7 @@ record DatasetCatalogue(
    * Returns the newest snapshot that a member has completely. Returns null if the member has none,
    * or if its replica has diverged from the history of the leader's dataset.
    */
-  @Nullable Generation newestHeldBy(String member) {
+  @Nullable Generation newestCompleteGenerationOn(String member) {
     ReplicaState copy = replicas.get(member);
     return member.equals(liveMember)
         ? newest()
@@ -126,7 +126,7 @@ record DatasetCatalogue(
    * snapshot is already listed, its entry is replaced. The leader uses this to update {@link
    * Generation#lastConfirmedCurrentMs} when the data has not changed.
    */
-  DatasetCatalogue withNewest(Generation newest) {
+  DatasetCatalogue withNewestGeneration(Generation newest) {
     List<Generation> next = new ArrayList<>(generations.stream().filter(newest::isAfter).toList());
     next.add(newest);
     SortedMap<String, ReplicaState> all = new TreeMap<>(replicas);
@@ -146,7 +146,7 @@ record DatasetCatalogue(
   DatasetCatalogue withUpdatedReplicaState(
       String member,
       @Nullable Generation newestComplete,
-      @Nullable Generation offered,
+      @Nullable Generation offeredGeneration,
       long nowMs) {
     Generation known =
         snapshotsInLiveDatasetHistory()
@@ -155,7 +155,7 @@ record DatasetCatalogue(
             .findFirst()
             .orElse(null);
     SortedMap<String, ReplicaState> all = new TreeMap<>(replicas);
-    all.put(member, ReplicaState.ofNonDivergedReplica(known, offered, nowMs));
+    all.put(member, ReplicaState.ofNonDivergedReplica(known, offeredGeneration, nowMs));
     return new DatasetCatalogue(epoch, liveMember, liveId, origin, generations, all);
   }
 
@@ -201,7 +201,7 @@ record DatasetCatalogue(
               + newest().name()
               + " existed only on "
               + Stream.concat(Stream.of(liveMember), replicas.keySet().stream())
-                  .filter(member -> !newest().isAfter(newestHeldBy(member)))
+                  .filter(member -> !newest().isAfter(newestCompleteGenerationOn(member)))
                   .collect(Collectors.joining(", "));
     }
     all.replaceAll(
@@ -220,7 +220,7 @@ record DatasetCatalogue(
               copy.lastContactMs());
         });
     return new DatasetCatalogue(newEpoch, newLeader, newLiveDatasetId, text, generations, all)
-        .withNewest(promotedSnapshot);
+        .withNewestGeneration(promotedSnapshot);
   }
 
   /**

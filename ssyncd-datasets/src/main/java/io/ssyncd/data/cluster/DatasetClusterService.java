@@ -84,7 +84,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   @Override
   public Generation startReplication(String set, boolean force) throws IOException {
     return BlockingWaits.awaitResult(
-        requireRunningSupervisor().requireWorker(set).startReplication(force));
+        requireRunningSupervisor().requireWorker(set).submitStartReplication(force));
   }
 
   @Override
@@ -127,7 +127,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   public CompletionStage<Void> promoted(long epoch, WriteOrder.Fence fence) {
     return CompletableFuture.allOf(
         requireRunningSupervisor().workers.values().stream()
-            .map(worker -> worker.onPromoted(epoch, fence))
+            .map(worker -> worker.onBecameLeader(epoch, fence))
             .toArray(CompletableFuture[]::new));
   }
 
@@ -147,7 +147,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
             worker == null
                 ? Readiness.unavailable("the dataset is missing from data.sets on this member")
                 : worker.failoverReadiness(
-                    catalogue, currentSupervisor.view.hasUnreplicatedParts(set, catalogue)));
+                    catalogue, currentSupervisor.view.leaderHasUnreplicatedParts(set, catalogue)));
       }
     }
     return subjects;
@@ -160,7 +160,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
         .mapToLong(
             now ->
                 now.generations().stream()
-                    .filter(each -> each.isAfter(now.newestHeldBy(memberName)))
+                    .filter(each -> each.isAfter(now.newestCompleteGenerationOn(memberName)))
                     .count())
         .sum();
   }

@@ -100,14 +100,14 @@ final class DatasetLeader {
    * Starts replicating this member's copy of the dataset to the other members, and returns the
    * newest snapshot.
    *
-   * @param force whether to start over if the dataset is already replicated
+   * @param restartIfAlreadyStarted whether to start over if the dataset is already replicated
    * @param scheduleCycle schedules the periodic replication. It is called as soon as the start is
    *     committed to the Raft log, so that replication continues even if this method fails later.
    */
-  Generation startReplication(boolean force, Runnable scheduleCycle) throws IOException {
+  Generation startReplication(boolean restartIfAlreadyStarted, Runnable scheduleCycle) throws IOException {
     cluster.awaitReadBarrier();
     DatasetCatalogue before = cluster.catalogue(name);
-    if (before != null && !force) {
+    if (before != null && !restartIfAlreadyStarted) {
       throw DatasetException.refused(
           "dataset "
               + name
@@ -184,7 +184,7 @@ final class DatasetLeader {
     }
     DatasetCatalogue next =
         catalogue
-            .withNewest(local.snapshotIfChanged(catalogue, mode))
+            .withNewestGeneration(local.snapshotIfChanged(catalogue, mode))
             .withRetentionPolicyApplied(
                 cluster.config, cluster.nonWitnessMembers(), System.currentTimeMillis());
     cluster.commit(name, catalogue, next);

@@ -21,28 +21,28 @@ import java.util.TreeMap;
  *       has no complete snapshot.
  * </ul>
  */
-record DatasetMemberStatus(int port, SortedMap<String, LocalCopyState> sets) {
+record DatasetMemberStatus(int port, SortedMap<String, LocalCopyState> stateByDatasetName) {
   /**
    * The state of one dataset, as a member reports it to the other members.
    *
    * @param live whether the dataset is writable on the member
    * @param failing whether the member's last replication cycle failed
-   * @param empty whether that cycle failed and the member has no complete snapshot on disk
-   * @param incomplete whether the dataset is writable on the member and has nested subvolumes or
+   * @param failingWithoutSnapshot whether that cycle failed and the member has no complete snapshot on disk
+   * @param hasUnreplicatedParts whether the dataset is writable on the member and has nested subvolumes or
    *     mounts that are not replicated
    */
-  record LocalCopyState(boolean live, boolean failing, boolean empty, boolean incomplete) {}
+  record LocalCopyState(boolean live, boolean failing, boolean failingWithoutSnapshot, boolean hasUnreplicatedParts) {}
 
   Bytes encode() {
     return Bytes.of(
         DatasetCodec.encodeMessage(
             out -> {
               out.writeShort(port);
-              out.writeByte(sets.size());
-              for (Map.Entry<String, LocalCopyState> set : sets.entrySet()) {
+              out.writeByte(stateByDatasetName.size());
+              for (Map.Entry<String, LocalCopyState> set : stateByDatasetName.entrySet()) {
                 out.writeUTF(set.getKey());
-                out.writeByte(set.getValue().incomplete() ? 2 : set.getValue().live() ? 1 : 0);
-                out.writeByte(set.getValue().empty() ? 2 : set.getValue().failing() ? 1 : 0);
+                out.writeByte(set.getValue().hasUnreplicatedParts() ? 2 : set.getValue().live() ? 1 : 0);
+                out.writeByte(set.getValue().failingWithoutSnapshot() ? 2 : set.getValue().failing() ? 1 : 0);
               }
             }));
   }
@@ -56,7 +56,7 @@ record DatasetMemberStatus(int port, SortedMap<String, LocalCopyState> sets) {
         String set = in.readUTF();
         int live = in.readUnsignedByte();
         int trouble = in.readUnsignedByte();
-        status.sets.put(set, new LocalCopyState(live > 0, trouble > 0, trouble == 2, live == 2));
+        status.stateByDatasetName.put(set, new LocalCopyState(live > 0, trouble > 0, trouble == 2, live == 2));
       }
       return Optional.of(status);
     } catch (IOException e) {

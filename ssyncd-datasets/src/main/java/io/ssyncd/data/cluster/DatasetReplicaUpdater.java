@@ -86,7 +86,7 @@ final class DatasetReplicaUpdater {
     }
     Generation heldGeneration = local.findNewestCompleteGeneration(catalogue);
     if (catalogue.newest().isAfter(heldGeneration)
-        || catalogue.newest().isAfter(catalogue.newestHeldBy(cluster.self))) {
+        || catalogue.newest().isAfter(catalogue.newestCompleteGenerationOn(cluster.self))) {
       try (RemoteDatasetClient leader =
           connect(catalogue.liveMember(), catalogue.epoch(), cluster.throttle)) {
         Optional<OfferedGeneration> offered =
@@ -97,7 +97,7 @@ final class DatasetReplicaUpdater {
             local.requireFreeSpace(catalogue, cluster::isReachable);
           }
           heldGeneration = pull(offered.get(), catalogue);
-          leader.reportHeldGeneration(heldGeneration);
+          leader.reportNewestLocalGeneration(heldGeneration);
         }
       }
       cluster.awaitReadBarrier();

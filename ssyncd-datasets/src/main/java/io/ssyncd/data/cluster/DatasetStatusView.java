@@ -32,7 +32,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
     cluster.nonWitnessMembers().stream()
         .filter(ClusterLink.Member::reachable)
         .flatMap(each -> cluster.lastReportedStatus(each.name()).stream())
-        .forEach(memberStatus -> names.addAll(memberStatus.sets().keySet()));
+        .forEach(memberStatus -> names.addAll(memberStatus.stateByDatasetName().keySet()));
     return names;
   }
 
@@ -51,10 +51,10 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
    * Returns whether the leader's copy of the dataset has nested mounts or subvolumes that are not
    * replicated.
    */
-  boolean hasUnreplicatedParts(String set, DatasetCatalogue catalogue) {
+  boolean leaderHasUnreplicatedParts(String set, DatasetCatalogue catalogue) {
     return cluster.isReachable(catalogue.liveMember())
         && datasetStateOn(catalogue.liveMember(), set)
-            .filter(DatasetMemberStatus.LocalCopyState::incomplete)
+            .filter(DatasetMemberStatus.LocalCopyState::hasUnreplicatedParts)
             .isPresent();
   }
 
@@ -96,7 +96,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
     Generation newest = catalogue.newest();
     boolean lost =
         datasetStateOn(member.name(), set)
-            .filter(DatasetMemberStatus.LocalCopyState::empty)
+            .filter(DatasetMemberStatus.LocalCopyState::failingWithoutSnapshot)
             .isPresent();
     if (copy == null || copy.newestComplete() == null || lost) {
       return new DatasetStatus.Replica(
@@ -274,7 +274,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
   private Optional<DatasetMemberStatus.LocalCopyState> datasetStateOn(String member, String set) {
     return member.equals(cluster.self)
         ? Optional.ofNullable(workers.get(set)).map(DatasetWorker::localCopyState)
-        : cluster.lastReportedStatus(member).map(memberStatus -> memberStatus.sets().get(set));
+        : cluster.lastReportedStatus(member).map(memberStatus -> memberStatus.stateByDatasetName().get(set));
   }
 
   private static Duration elapsedSince(long timestampMs) {

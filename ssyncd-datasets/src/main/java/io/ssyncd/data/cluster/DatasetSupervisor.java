@@ -193,7 +193,7 @@ final class DatasetSupervisor {
   void awaitSuccessorCatchUp(String successor) throws IOException {
     long began = System.nanoTime();
     for (String set : workers.keySet().stream().filter(view::isLiveOnLeader).toList()) {
-      boolean knownIncomplete = view.hasUnreplicatedParts(set, cluster.requireCatalogue(set));
+      boolean knownIncomplete = view.leaderHasUnreplicatedParts(set, cluster.requireCatalogue(set));
       try {
         // Cancel the leadership transfer if this snapshot reveals a new mount or subvolume inside
         // the dataset. Such data is not replicated, so the next leader would lack it. Check this
@@ -219,7 +219,7 @@ final class DatasetSupervisor {
       Generation last = cluster.requireCatalogue(set).newest();
       if (!BlockingWaits.pollUntil(
           () ->
-              catalogue(set).filter(now -> !last.isAfter(now.newestHeldBy(successor))).isPresent(),
+              catalogue(set).filter(now -> !last.isAfter(now.newestCompleteGenerationOn(successor))).isPresent(),
           HANDOVER_TIMEOUT.minusNanos(System.nanoTime() - began))) {
         throw new IOException(
             successor

@@ -78,7 +78,7 @@ final class DatasetTakeover {
           catalogue.afterFailover(
               epoch,
               cluster.self,
-              local.prepareToGoLive(from, catalogue),
+              local.prepareToMakeSnapshotWritable(from, catalogue),
               from,
               System.currentTimeMillis());
     }
@@ -87,17 +87,17 @@ final class DatasetTakeover {
     return next;
   }
 
-  private Generation catchUpToNewestSnapshot(boolean wasLiveLocally) throws IOException {
+  private Generation catchUpToNewestSnapshot(boolean wasWritableOnThisMember) throws IOException {
     local.takeLiveDatasetOffline(catalogue);
     local.rollBackToLastSnapshotSharedWithLeader(catalogue);
     newestLocal =
-        wasLiveLocally ? local.findLastTakenGeneration(catalogue) : findNewestLocalGeneration();
+        wasWritableOnThisMember ? local.findLastGenerationTakenAsLeader(catalogue) : findNewestLocalGeneration();
     if (newestLocal == null) {
       // This member has no replica and needs a slow full transfer. Run that transfer before asking
       // the previous leader to take the dataset offline, to keep the outage short.
       pullNewest();
     }
-    if (!wasLiveLocally) {
+    if (!wasWritableOnThisMember) {
       // Ask the previous leader to hand over the dataset even if it no longer responds through
       // Raft. A daemon that is shutting down stops Raft first and then waits for this request.
       pullSnapshotFromMember(

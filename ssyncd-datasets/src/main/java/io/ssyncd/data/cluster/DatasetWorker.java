@@ -94,7 +94,7 @@ final class DatasetWorker {
    * @return a future that completes when the dataset is writable on this member, or at once if no
    *     operator has started replication of the dataset
    */
-  CompletableFuture<Void> onPromoted(long epoch, WriteOrder.Fence fence) {
+  CompletableFuture<Void> onBecameLeader(long epoch, WriteOrder.Fence fence) {
     CompletableFuture<Void> ready = leader.beginTerm(epoch, fence);
     wake();
     return ready;
@@ -143,8 +143,8 @@ final class DatasetWorker {
         && state.releasedToEpoch <= catalogue.epoch();
   }
 
-  Future<Generation> startReplication(boolean force) {
-    return submit(() -> leader.startReplication(force, this::wake));
+  Future<Generation> submitStartReplication(boolean restartIfAlreadyStarted) {
+    return submit(() -> leader.startReplication(restartIfAlreadyStarted, this::wake));
   }
 
   Future<DatasetSnapshotResponse> submitSnapshot() {
@@ -169,8 +169,8 @@ final class DatasetWorker {
    * SnapshotOfferProvider#offerNewerGeneration}.
    */
   Future<Optional<OfferedGeneration>> submitOfferRequest(
-      String member, @Nullable Generation heldGeneration, @Nullable Generation toResume) {
-    return submit(() -> offers.offerNewerGeneration(member, heldGeneration, toResume));
+      String member, @Nullable Generation requesterNewest, @Nullable Generation generationToResume) {
+    return submit(() -> offers.offerNewerGeneration(member, requesterNewest, generationToResume));
   }
 
   /**
@@ -270,7 +270,7 @@ final class DatasetWorker {
       log.debug("Dataset {}: replication is paused until there is a quorum.", name, e);
       return MIN_RETRY_DELAY;
     }
-    recoverDiskAndCheckForData();
+    recoverInterruptedWorkAndDetectLocalData();
     DatasetLeader.LeadershipTerm now = leader.activeTerm();
     try {
       if (now != null) {
@@ -296,7 +296,7 @@ final class DatasetWorker {
     }
   }
 
-  private void recoverDiskAndCheckForData() throws IOException {
+  private void recoverInterruptedWorkAndDetectLocalData() throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     try {
       // Check the host's requirements in every cycle on a standby or after a failure. An idle

@@ -100,7 +100,7 @@ final class LocalDataset {
   @Nullable Generation takeOfflineForNewLeader(DatasetCatalogue catalogue) throws IOException {
     if (!hasLiveDataset(catalogue)) {
       takeLiveDatasetOffline(catalogue);
-      return findLastTakenGeneration(catalogue);
+      return findLastGenerationTakenAsLeader(catalogue);
     }
     try {
       disk.takeOffline(catalogue.epoch());
@@ -122,7 +122,7 @@ final class LocalDataset {
    * Returns the last snapshot that this member took as the leader, even if the snapshot was never
    * recorded in the Raft log.
    */
-  @Nullable Generation findLastTakenGeneration(DatasetCatalogue catalogue) throws IOException {
+  @Nullable Generation findLastGenerationTakenAsLeader(DatasetCatalogue catalogue) throws IOException {
     return findUncommittedGeneration(catalogue, disk.snapshots())
         .orElse(findNewestCompleteGeneration(catalogue));
   }
@@ -169,20 +169,20 @@ final class LocalDataset {
    * Returns whether a local snapshot is part of the history of the leader's dataset. Both ID and
    * name must match, because btrfs snapshots with different contents can share an ID.
    */
-  private static boolean isAncestorOfLiveDataset(DatasetSnapshot held, DatasetCatalogue catalogue) {
+  private static boolean isAncestorOfLiveDataset(DatasetSnapshot localSnapshot, DatasetCatalogue catalogue) {
     return catalogue
         .snapshotsInLiveDatasetHistory()
         .map(Generation::snapshot)
-        .anyMatch(each -> each.name().equals(held.name()) && each.id().equals(held.id()));
+        .anyMatch(each -> each.name().equals(localSnapshot.name()) && each.id().equals(localSnapshot.id()));
   }
 
   /**
    * Prepares to turn a complete local snapshot into the writable dataset. Returns the ZFS GUID or
    * btrfs UUID that the writable dataset will have.
    */
-  String prepareToGoLive(Generation from, DatasetCatalogue catalogue) throws IOException {
-    rollBackToSnapshot(disk.snapshots(), Optional.of(from.snapshot()), catalogue);
-    return disk.prepareToPromoteReplica(from.name(), catalogue.epoch());
+  String prepareToMakeSnapshotWritable(Generation generation, DatasetCatalogue catalogue) throws IOException {
+    rollBackToSnapshot(disk.snapshots(), Optional.of(generation.snapshot()), catalogue);
+    return disk.prepareToPromoteReplica(generation.name(), catalogue.epoch());
   }
 
   private void rollBackToSnapshot(
@@ -269,8 +269,8 @@ final class LocalDataset {
   }
 
   private static List<GenerationName> generationsBefore(
-      Generation newestComplete, List<DatasetSnapshot> held) {
-    return held.subList(0, Math.max(0, held.indexOf(newestComplete.snapshot()))).stream()
+      Generation newestComplete, List<DatasetSnapshot> localSnapshots) {
+    return localSnapshots.subList(0, Math.max(0, localSnapshots.indexOf(newestComplete.snapshot()))).stream()
         .map(DatasetSnapshot::name)
         .toList();
   }
@@ -282,9 +282,9 @@ final class LocalDataset {
    * which the last recorded snapshot was last confirmed to be current.
    */
   private static Optional<Generation> findUncommittedGeneration(
-      DatasetCatalogue catalogue, List<DatasetSnapshot> held) {
+      DatasetCatalogue catalogue, List<DatasetSnapshot> localSnapshots) {
     Generation before = catalogue.newest();
-    return newestSnapshot(held)
+    return newestSnapshot(localSnapshots)
         .filter(last -> catalogue.isUncommittedSnapshot(last.name()))
         .map(
             last ->
@@ -305,7 +305,7 @@ final class LocalDataset {
             + 1);
   }
 
-  private static Optional<DatasetSnapshot> newestSnapshot(List<DatasetSnapshot> held) {
-    return held.stream().reduce((older, newer) -> newer);
+  private static Optional<DatasetSnapshot> newestSnapshot(List<DatasetSnapshot> localSnapshots) {
+    return localSnapshots.stream().reduce((older, newer) -> newer);
   }
 }

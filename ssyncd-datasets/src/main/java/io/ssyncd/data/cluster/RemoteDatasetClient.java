@@ -79,8 +79,8 @@ final class RemoteDatasetClient implements AutoCloseable {
    * Reports this member's newest snapshot generation to the other member, without pulling a newer
    * one.
    */
-  void reportHeldGeneration(Generation heldGeneration) throws IOException {
-    var unused = requestOffer(heldGeneration, null);
+  void reportNewestLocalGeneration(Generation newestLocal) throws IOException {
+    var unused = requestOffer(newestLocal, null);
   }
 
   /**

@@ -87,7 +87,7 @@ final class ReplicaAgeCheck {
       confirmed = newest;
       confirmedNanos = nowNanos;
     }
-    Generation held = catalogue.newestHeldBy(self);
+    Generation held = catalogue.newestCompleteGenerationOn(self);
     if (held == null) {
       outdated = null;
       return readinessOfLaggingReplica(
@@ -95,7 +95,7 @@ final class ReplicaAgeCheck {
     }
     if (!newest.isAfter(held)) {
       outdated = null;
-      return nowNanos - confirmedNanos > effectiveInterval().plus(GRACE).toNanos()
+      return nowNanos - confirmedNanos > expectedSnapshotInterval().plus(GRACE).toNanos()
           ? Readiness.notReady(
               "the replica may be out of date, because "
                   + catalogue.liveMember()
@@ -112,7 +112,7 @@ final class ReplicaAgeCheck {
       tooOld =
           newest.name().number() - held.name().number() > 1
               && newest.lastConfirmedCurrentMs() - held.lastConfirmedCurrentMs()
-                  > effectiveInterval().plus(GRACE).toMillis();
+                  > expectedSnapshotInterval().plus(GRACE).toMillis();
     }
     if (pulledBytes != lastPulledBytes) {
       lastPulledBytes = pulledBytes;
@@ -135,7 +135,7 @@ final class ReplicaAgeCheck {
    * <p>The leader's interval is estimated from the gaps between its recent commits. The second
    * longest gap is used, because the longest may have been an outage.
    */
-  private Duration effectiveInterval() {
+  private Duration expectedSnapshotInterval() {
     long usualNanos =
         gapsNanos.stream().sorted(Comparator.reverseOrder()).skip(1).findFirst().orElse(0L);
     return Duration.ofNanos(Math.max(snapshotInterval.toNanos(), usualNanos));

@@ -125,8 +125,8 @@ final class BtrfsDriver implements DatasetDriver {
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
     deleteIncompleteSnapshots();
-    preserveSnapshotsWithInheritedUuid(epoch);
-    retired.deleteOrPreserveQuarantined(epoch);
+    setAsideSnapshotsSharingReceivedUuid(epoch);
+    retired.deleteOrPreserveQuarantinedSubvolumes(epoch);
   }
 
   /**
@@ -135,7 +135,7 @@ final class BtrfsDriver implements DatasetDriver {
    * can be neither sent nor told apart. They are kept for the operator, because their data may
    * exist on no other member.
    */
-  private void preserveSnapshotsWithInheritedUuid(long epoch) throws IOException {
+  private void setAsideSnapshotsSharingReceivedUuid(long epoch) throws IOException {
     List<GenerationName> inherited =
         snapshots().stream()
             .map(DatasetSnapshot::name)
@@ -147,12 +147,12 @@ final class BtrfsDriver implements DatasetDriver {
               + " them as preserved copies.",
           inherited,
           live);
-      preserveSnapshots(inherited, epoch);
+      moveSnapshotsToPreservedCopy(inherited, epoch);
     }
   }
 
   private void deleteIncompleteSnapshots() throws IOException {
-    for (String name : listCopiesDirectory()) {
+    for (String name : listNamesInReplicaDirectory()) {
       if (name.startsWith(prefix) && name.endsWith(PARTIAL_SUFFIX)) {
         Path partial = copies.resolve(name.substring(0, name.length() - PARTIAL_SUFFIX.length()));
         if (Files.exists(partial)) {
@@ -173,7 +173,7 @@ final class BtrfsDriver implements DatasetDriver {
   @Override
   public List<DatasetSnapshot> snapshots() throws IOException {
     List<GenerationName> existing =
-        listCopiesDirectory().stream()
+        listNamesInReplicaDirectory().stream()
             .filter(name -> name.startsWith(prefix))
             .flatMap(
                 name -> GenerationName.fromSnapshotName(name.substring(prefix.length())).stream())
@@ -275,7 +275,7 @@ final class BtrfsDriver implements DatasetDriver {
   @Override
   public void rollBackReplica(@Nullable GenerationName to, long epoch) throws IOException {
     List<GenerationName> all = snapshots().stream().map(DatasetSnapshot::name).toList();
-    preserveSnapshots(all.subList(to == null ? 0 : all.indexOf(to) + 1, all.size()), epoch);
+    moveSnapshotsToPreservedCopy(all.subList(to == null ? 0 : all.indexOf(to) + 1, all.size()), epoch);
   }
 
   @Override
@@ -425,7 +425,7 @@ final class BtrfsDriver implements DatasetDriver {
         isLive ? findUnreplicatedPaths() : List.of(),
         /* supportsBookmarks= */ false,
         stray ? List.of(live.toString()) : List.of(),
-        findGoLiveObstacles());
+        findReasonsLivePathCannotBeReplaced());
   }
 
   private List<String> findUnreplicatedPaths() throws IOException {
@@ -438,7 +438,7 @@ final class BtrfsDriver implements DatasetDriver {
     return all;
   }
 
-  private List<String> findGoLiveObstacles() throws IOException {
+  private List<String> findReasonsLivePathCannotBeReplaced() throws IOException {
     Path liveParent = Objects.requireNonNull(live.getParent());
     if (!Files.isWritable(liveParent)) {
       return List.of(liveParent + " is missing, read-only or immutable");
@@ -466,7 +466,7 @@ final class BtrfsDriver implements DatasetDriver {
     return copies.resolve(prefix + name.snapshotName());
   }
 
-  private List<String> listCopiesDirectory() throws IOException {
+  private List<String> listNamesInReplicaDirectory() throws IOException {
     return BtrfsPreservedCopies.listEntryNames(copies);
   }
 
@@ -499,7 +499,7 @@ final class BtrfsDriver implements DatasetDriver {
     return content != null && content.length == 0;
   }
 
-  private void preserveSnapshots(List<GenerationName> names, long epoch) throws IOException {
+  private void moveSnapshotsToPreservedCopy(List<GenerationName> names, long epoch) throws IOException {
     preservedCopies.preserveSnapshots(
         names.stream().map(name -> Map.entry(name, snapshotPath(name))).toList(), epoch);
   }

@@ -72,9 +72,9 @@ final class BtrfsPreservedCopies {
       // Preserved copies are found by listing their directory, so create the symbolic link there
       // before moving the data. A crash between the two steps then cannot hide the data from
       // operators.
-      Files.createSymbolicLink(entry, fallbackLocation(entry));
+      Files.createSymbolicLink(entry, hiddenPathNextToLiveSubvolume(entry));
       try {
-        Files.move(path, fallbackLocation(entry), ATOMIC_MOVE);
+        Files.move(path, hiddenPathNextToLiveSubvolume(entry), ATOMIC_MOVE);
       } catch (IOException failure) {
         Files.delete(entry);
         throw failure;
@@ -83,10 +83,10 @@ final class BtrfsPreservedCopies {
   }
 
   /** Moves data that is not safe to delete into a preserved copy, and logs the reason. */
-  void preserve(Path path, SafeToDeleteProof invalidProof, long epoch) throws IOException {
+  void preserve(Path path, SafeToDeleteProof failedSafetyCheck, long epoch) throws IOException {
     log.warn(
         "{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.",
-        invalidProof);
+        failedSafetyCheck);
     preserve(path, epoch);
   }
 
@@ -111,14 +111,14 @@ final class BtrfsPreservedCopies {
       Path entry = copies.resolve(each);
       if (each.equals(name) || each.startsWith(name + "@")) {
         if (Files.isSymbolicLink(entry)
-            && Files.readSymbolicLink(entry).equals(fallbackLocation(entry))
-            && Files.exists(fallbackLocation(entry), NOFOLLOW_LINKS)) {
-          roots.add(fallbackLocation(entry));
+            && Files.readSymbolicLink(entry).equals(hiddenPathNextToLiveSubvolume(entry))
+            && Files.exists(hiddenPathNextToLiveSubvolume(entry), NOFOLLOW_LINKS)) {
+          roots.add(hiddenPathNextToLiveSubvolume(entry));
         }
         roots.add(entry);
       }
     }
-    SafeToDeleteProof proof = SafeToDeleteProof.forOperatorDrop(naming, name);
+    SafeToDeleteProof proof = SafeToDeleteProof.forCopyDroppedByOperator(naming, name);
     for (Path top : roots) {
       for (String mount : DatasetMountInfo.mountPointsWithin(top)) {
         proof = proof.invalidatedBy(List.of("a file system is mounted at " + mount));
@@ -179,7 +179,7 @@ final class BtrfsPreservedCopies {
    * goes there if it cannot be moved into the directory {@code copies}. That directory then holds a
    * symbolic link to the returned path.
    */
-  private Path fallbackLocation(Path entry) {
+  private Path hiddenPathNextToLiveSubvolume(Path entry) {
     return live.resolveSibling("." + entry.getFileName());
   }
 }

@@ -22,7 +22,7 @@ public final class DatasetDrivers {
    * Returns why this host cannot hold the dataset, or an empty result if it can. Changes nothing on
    * disk.
    */
-  public static Optional<String> findProblem(Dataset set) {
+  public static Optional<String> findUnmetHostRequirement(Dataset set) {
     try {
       create(set).checkHostRequirements();
       return Optional.empty();

@@ -27,7 +27,7 @@ final class SafeToDeleteProof {
    * Returns a proof that data which was set aside for the operator may be deleted, because the
    * operator has asked to drop it.
    */
-  static SafeToDeleteProof forOperatorDrop(PreservedCopyNames copyNames, String name) {
+  static SafeToDeleteProof forCopyDroppedByOperator(PreservedCopyNames copyNames, String name) {
     return new SafeToDeleteProof(name, List.of())
         .invalidatedBy(!copyNames.isPreservedCopyName(name), "it is not a preserved copy");
   }
@@ -60,20 +60,20 @@ final class SafeToDeleteProof {
   /**
    * Returns a proof that data may be deleted because it equals a snapshot which stays on this disk.
    *
-   * @param differs whether the data differed from that snapshot after the last possible write; true
+   * @param differsFromSnapshot whether the data differed from that snapshot after the last possible write; true
    *     makes the proof invalid
    */
-  static SafeToDeleteProof forDataEqualToSnapshot(String subject, boolean differs) {
-    return new SafeToDeleteProof(subject, List.of())
-        .invalidatedBy(differs, "it has changed since its last snapshot");
+  static SafeToDeleteProof forDataEqualToSnapshot(String dataDescription, boolean differsFromSnapshot) {
+    return new SafeToDeleteProof(dataDescription, List.of())
+        .invalidatedBy(differsFromSnapshot, "it has changed since its last snapshot");
   }
 
   /**
    * Returns a proof that the remains of an incomplete transfer or snapshot may be deleted. No
    * application ever wrote to that data, and its source still has it.
    */
-  static SafeToDeleteProof forIncompleteData(String subject) {
-    return new SafeToDeleteProof(subject, List.of());
+  static SafeToDeleteProof forIncompleteData(String dataDescription) {
+    return new SafeToDeleteProof(dataDescription, List.of());
   }
 
   /** Returns the proof for a ZFS bookmark, which is safe to destroy because it holds no data. */

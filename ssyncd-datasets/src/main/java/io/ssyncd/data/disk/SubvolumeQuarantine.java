@@ -59,17 +59,17 @@ final class SubvolumeQuarantine {
   /**
    * Starts the waiting period (quarantine) that precedes the deletion of a subvolume. This method
    * deletes nothing, not even subvolumes whose quarantine is over, because deletion would slow down
-   * a leadership transfer. {@link #deleteOrPreserveQuarantined} deletes them later.
+   * a leadership transfer. {@link #deleteOrPreserveQuarantinedSubvolumes} deletes them later.
    *
-   * @param snapshotTransaction the btrfs transaction of the subvolume's last snapshot; 0 if unknown
+   * @param lastSnapshotTransactionId the btrfs transaction of the subvolume's last snapshot; 0 if unknown
    * @param nfsExportTableFile the export table of the kernel's NFS server
    */
   void startQuarantine(
-      Path subvolume, long snapshotTransaction, Path nfsExportTableFile, long epoch)
+      Path subvolume, long lastSnapshotTransactionId, Path nfsExportTableFile, long epoch)
       throws IOException {
     SafeToDeleteProof proof =
-        SafeToDeleteProof.forDataEqualToSnapshot(live.toString(), snapshotTransaction == 0)
-            .invalidatedBy(findReasonsToKeep(subvolume))
+        SafeToDeleteProof.forDataEqualToSnapshot(live.toString(), lastSnapshotTransactionId == 0)
+            .invalidatedBy(findReasonsNotToDelete(subvolume))
             .invalidatedBy(
                 KernelFileUsageScanner.findOverlappingNfsExports(nfsExportTableFile, live).stream()
                     .map(export -> "NFS clients of " + export + " may still write to it")
@@ -78,7 +78,7 @@ final class SubvolumeQuarantine {
       preservedCopies.preserve(subvolume, proof, epoch);
       return;
     }
-    Path retired = copies.resolve(prefix + snapshotTransaction);
+    Path retired = copies.resolve(prefix + lastSnapshotTransactionId);
     Files.move(subvolume, retired, StandardCopyOption.ATOMIC_MOVE);
     retiredNanos = System.nanoTime();
     subvolumes.makeReadOnly(retired);
@@ -89,7 +89,7 @@ final class SubvolumeQuarantine {
    * preserved copy if it has changed since its last snapshot, or deletes it if the waiting period
    * is over.
    */
-  void deleteOrPreserveQuarantined(long epoch) throws IOException {
+  void deleteOrPreserveQuarantinedSubvolumes(long epoch) throws IOException {
     SortedMap<Long, Path> all = new TreeMap<>();
     for (String name : BtrfsPreservedCopies.listEntryNames(copies)) {
       Matcher nameMatcher = naming.matcher(name);
@@ -99,20 +99,20 @@ final class SubvolumeQuarantine {
     }
     boolean expired = System.nanoTime() - retiredNanos >= quarantine.toNanos();
     for (Map.Entry<Long, Path> each : all.entrySet()) {
-      deleteOrPreserveQuarantined(
+      deleteOrPreserveSubvolume(
           each.getValue(), each.getKey(), expired || each.getKey() < all.lastKey(), epoch);
     }
   }
 
-  private void deleteOrPreserveQuarantined(
-      Path quarantinedSubvolume, long snapshotTransaction, boolean quarantineOver, long epoch)
+  private void deleteOrPreserveSubvolume(
+      Path quarantinedSubvolume, long lastSnapshotTransactionId, boolean quarantineOver, long epoch)
       throws IOException {
     List<String> reasonsToKeep =
-        quarantineOver ? findReasonsToKeep(quarantinedSubvolume) : List.of();
+        quarantineOver ? findReasonsNotToDelete(quarantinedSubvolume) : List.of();
     subvolumes.syncFileSystem(copies);
     boolean changed =
         subvolumes.readSubvolumeInfo(quarantinedSubvolume).changedTransaction()
-            > snapshotTransaction;
+            > lastSnapshotTransactionId;
     SafeToDeleteProof proof =
         SafeToDeleteProof.forDataEqualToSnapshot("The former " + live, changed)
             .invalidatedBy(reasonsToKeep);
@@ -127,7 +127,7 @@ final class SubvolumeQuarantine {
    * Returns the reasons why the last snapshot may lack some of the subvolume's data, such as nested
    * subvolumes or active writers.
    */
-  private List<String> findReasonsToKeep(Path subvolume) throws IOException {
+  private List<String> findReasonsNotToDelete(Path subvolume) throws IOException {
     if (!SubvolumeUsageDetector.canInspectOtherProcesses()) {
       return List.of(
           "the daemon lacks CAP_SYS_PTRACE and cannot tell whether a process still writes to the"

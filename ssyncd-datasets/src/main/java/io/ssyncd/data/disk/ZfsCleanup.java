@@ -29,7 +29,7 @@ final class ZfsCleanup {
    * Discards a dataset's partially received stream. Its snapshots and current contents are
    * unaffected.
    */
-  void abortReceive(ZfsDatasetInfo part) throws IOException {
+  void discardPartiallyReceivedStream(ZfsDatasetInfo part) throws IOException {
     pool.invalidateCache();
     // Check that there is still a partial stream to abort. A failed "zfs receive" may already have
     // removed that stream, or even the dataset that it was creating.

@@ -100,7 +100,7 @@ record ZfsDatasetInfo(
    * Returns the properties to set on this dataset's replica. Automatic mounting is disabled,
    * because only ssyncd may mount a replica.
    */
-  Map<String, String> replicaProperties() {
+  Map<String, String> propertiesToSetOnReplica() {
     Map<String, String> properties = new TreeMap<>(values);
     properties
         .keySet()

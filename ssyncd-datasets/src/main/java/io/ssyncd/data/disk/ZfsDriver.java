@@ -89,7 +89,7 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public void recoverInterruptedOperations(long epoch) throws IOException {
-    if (pool.listReplicaAndCopyNames().isEmpty() && !pool.exists(pool.copies)) {
+    if (pool.listReplicaAndPreservedCopyNames().isEmpty() && !pool.exists(pool.copies)) {
       zfs.run("create", "-o", "readonly=on", "-o", "mountpoint=none", pool.copies);
     }
     pool.intentLogs.unmountLeftoverTemporaryMounts();
@@ -103,7 +103,7 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public List<DatasetSnapshot> snapshots() throws IOException {
-    List<ZfsDatasetInfo> tree = pool.replicaOrLiveTree();
+    List<ZfsDatasetInfo> tree = pool.listReplicaTreeOrElseLiveTree();
     List<DatasetSnapshot> all = new ArrayList<>();
     for (SnapshotOrBookmark top :
         tree.isEmpty() ? List.<SnapshotOrBookmark>of() : tree.get(0).managedSnapshots()) {
@@ -288,7 +288,7 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public SnapshotOffer offerSnapshotForTransfer(GenerationName name) throws IOException {
-    return new ZfsOffer(pool, name, pool.replicaOrLiveTree());
+    return new ZfsOffer(pool, name, pool.listReplicaTreeOrElseLiveTree());
   }
 
   @Override

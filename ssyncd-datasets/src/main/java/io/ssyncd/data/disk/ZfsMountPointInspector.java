@@ -36,7 +36,7 @@ final class ZfsMountPointInspector {
   ZfsMountPointInspector(Dataset set, ZfsPool pool) throws IOException {
     this.set = set;
     this.pool = pool;
-    this.tree = pool.replicaOrLiveTree();
+    this.tree = pool.listReplicaTreeOrElseLiveTree();
     this.mounts = pool.mounts.read();
     String liveParent = ZfsPool.parentDatasetName(pool.live);
     if (tree.isEmpty() || !pool.exists(liveParent)) {
@@ -62,7 +62,7 @@ final class ZfsMountPointInspector {
   List<String> mountPointsWithStrayFiles() throws IOException {
     List<String> strays = new ArrayList<>();
     for (MountPoint point : findUnmountedTopLevelMountPoints()) {
-      if (hasFiles(point, point.path(), localPath(point.path()))) {
+      if (hasFiles(point, point.path(), toPathAccessibleToThisProcess(point.path()))) {
         strays.add(point.path().toString());
       }
     }
@@ -92,12 +92,12 @@ final class ZfsMountPointInspector {
         .ifPresent(
             part -> obstacles.add("the encryption key of " + part.name() + " is not loaded"));
     for (MountPoint point : findUnmountedTopLevelMountPoints()) {
-      if (!Files.exists(localPath(point.path()), NOFOLLOW_LINKS)) {
+      if (!Files.exists(toPathAccessibleToThisProcess(point.path()), NOFOLLOW_LINKS)) {
         Path existing = point.path();
-        while (!Files.exists(localPath(existing), NOFOLLOW_LINKS) && existing.getParent() != null) {
+        while (!Files.exists(toPathAccessibleToThisProcess(existing), NOFOLLOW_LINKS) && existing.getParent() != null) {
           existing = existing.getParent();
         }
-        if (!Files.isDirectory(localPath(existing)) || !Files.isWritable(localPath(existing))) {
+        if (!Files.isDirectory(toPathAccessibleToThisProcess(existing)) || !Files.isWritable(toPathAccessibleToThisProcess(existing))) {
           obstacles.add(
               point.path() + " cannot be created, because " + existing + " is not writable");
         }
@@ -121,7 +121,7 @@ final class ZfsMountPointInspector {
       new ZfsPreservedCopies(pool).preserveFiles(stray, epoch);
       // Recreate the directory that was just moved away, because the configured mount point may be
       // a symbolic link to that directory.
-      Files.createDirectories(localPath(Path.of(stray)));
+      Files.createDirectories(toPathAccessibleToThisProcess(Path.of(stray)));
     }
   }
 
@@ -170,9 +170,9 @@ final class ZfsMountPointInspector {
       Path parent = Path.of(stray).getParent();
       if (parent == null || mounts.stream().anyMatch(mount -> mount.mountPoint().equals(stray))) {
         reasons.add("another non-empty file system is mounted at " + stray);
-      } else if (!Files.isWritable(localPath(parent))
-          || (Files.exists(localPath(Path.of(stray)))
-              && !Files.isWritable(localPath(Path.of(stray))))) {
+      } else if (!Files.isWritable(toPathAccessibleToThisProcess(parent))
+          || (Files.exists(toPathAccessibleToThisProcess(Path.of(stray)))
+              && !Files.isWritable(toPathAccessibleToThisProcess(Path.of(stray))))) {
         reasons.add(
             "the files in "
                 + stray
@@ -218,8 +218,8 @@ final class ZfsMountPointInspector {
             "", point.dataset().path() + "/" + point.path().relativize(path));
   }
 
-  private Path localPath(Path path) {
-    return pool.mounts.localPath(path.toString());
+  private Path toPathAccessibleToThisProcess(Path path) {
+    return pool.mounts.toPathAccessibleToThisProcess(path.toString());
   }
 
   /**

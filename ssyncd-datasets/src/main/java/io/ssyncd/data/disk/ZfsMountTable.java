@@ -64,7 +64,7 @@ record ZfsMountTable(Path procDirectory) {
    * Translates an absolute path in the mount namespace of the {@code zfs} command into a path that
    * this process can access.
    */
-  Path localPath(String path) {
+  Path toPathAccessibleToThisProcess(String path) {
     return equals(CURRENT_PROCESS) ? Path.of(path) : Path.of(procDirectory + "/root", path);
   }
 

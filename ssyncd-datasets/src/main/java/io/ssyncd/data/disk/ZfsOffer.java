@@ -51,7 +51,7 @@ final class ZfsOffer implements SnapshotOffer {
   }
 
   private DatasetOrSubvolume toOfferedPart(ZfsDatasetInfo part) {
-    Map<String, String> properties = part.replicaProperties();
+    Map<String, String> properties = part.propertiesToSetOnReplica();
     if (part.isEncrypted()) {
       properties.put(ENCRYPTED, "yes");
     }

@@ -151,7 +151,7 @@ final class ZfsPool {
    * Returns the names of the direct children of {@link #copies}. That ZFS dataset is the parent of
    * all replicas, and of the data that was set aside for the operator.
    */
-  List<String> listReplicaAndCopyNames() throws IOException {
+  List<String> listReplicaAndPreservedCopyNames() throws IOException {
     return cachedQueryIfExists(
             List.of("list", "-H", "-o", "name", "-t", "filesystem", "-d", "1", copies))
         .stream()
@@ -174,15 +174,15 @@ final class ZfsPool {
    */
   List<String> usedPreservedCopyNames() throws IOException {
     Stream<String> snapshots =
-        replicaOrLiveTree().stream()
+        listReplicaTreeOrElseLiveTree().stream()
             .flatMap(part -> part.snapshots().stream())
             .map(each -> each.name().substring(each.name().indexOf('@') + 1))
             .filter(copyNames::isPreservedCopyName);
-    return Stream.concat(listReplicaAndCopyNames().stream(), snapshots).distinct().toList();
+    return Stream.concat(listReplicaAndPreservedCopyNames().stream(), snapshots).distinct().toList();
   }
 
   /** Returns the dataset tree of the replica, or of the live dataset if there is no replica. */
-  List<ZfsDatasetInfo> replicaOrLiveTree() throws IOException {
+  List<ZfsDatasetInfo> listReplicaTreeOrElseLiveTree() throws IOException {
     List<ZfsDatasetInfo> parts = listTree(replica);
     return parts.isEmpty() ? listTree(live) : parts;
   }

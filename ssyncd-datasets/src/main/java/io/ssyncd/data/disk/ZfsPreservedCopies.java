@@ -52,7 +52,7 @@ final class ZfsPreservedCopies {
     List<String> names = new ArrayList<>();
     for (String name : pool.usedPreservedCopyNames()) {
       if (pool.copyNames.isPreservedCopyName(name)
-          && !(pool.copyNames.isRemovedChildName(name)
+          && !(pool.copyNames.isCopyNameForRemovedChildDataset(name)
               && ZfsSnapshotPruner.hasOnlyManagedSnapshots(
                   pool.listTree(pool.copies + "/" + name)))) {
         names.add(name);
@@ -67,13 +67,13 @@ final class ZfsPreservedCopies {
    * snapshot is renamed on the child datasets first, and on the top-level dataset last.
    */
   void preserveSnapshots(
-      List<ZfsDatasetInfo> tree, GenerationName name, SafeToDeleteProof invalidProof)
+      List<ZfsDatasetInfo> tree, GenerationName name, SafeToDeleteProof failedSafetyCheck)
       throws IOException {
     String copyName =
         pool.copyNames.newUnreplicatedCopyName(name.epoch(), pool.usedPreservedCopyNames());
     log.warn(
         "{}. ssyncd keeps this data as the preserved copy {}, which ssyncdctl data lists.",
-        invalidProof,
+        failedSafetyCheck,
         copyName);
     for (int i = tree.size() - 1; i >= 0; i--) {
       ZfsDatasetInfo part = tree.get(i);
@@ -96,7 +96,7 @@ final class ZfsPreservedCopies {
         // the directory yet.
         taken) {
       if (pool.copyNames.isPreservedCopyName(name)
-          && preservedDirectory(name).equals(Optional.of(hiddenSiblingPath(path, name)))
+          && findDirectoryHoldingPreservedFiles(name).equals(Optional.of(hiddenSiblingPath(path, name)))
           && !exists(hiddenSiblingPath(path, name))) {
         copyName = name;
       }
@@ -117,8 +117,8 @@ final class ZfsPreservedCopies {
           pool.copies + "/" + copyName);
     }
     Files.move(
-        pool.mounts.localPath(path),
-        pool.mounts.localPath(hiddenSiblingPath(path, copyName)),
+        pool.mounts.toPathAccessibleToThisProcess(path),
+        pool.mounts.toPathAccessibleToThisProcess(hiddenSiblingPath(path, copyName)),
         StandardCopyOption.ATOMIC_MOVE);
     log.warn(
         "The mount point {} was not empty. Its files are preserved in {}.",
@@ -129,7 +129,7 @@ final class ZfsPreservedCopies {
   /** Destroys a preserved copy, and returns the names of its datasets, snapshots and directory. */
   List<String> destroyPreservedCopy(String name, boolean dryRun) throws IOException {
     pool.invalidateCache();
-    SafeToDeleteProof proof = SafeToDeleteProof.forOperatorDrop(pool.copyNames, name);
+    SafeToDeleteProof proof = SafeToDeleteProof.forCopyDroppedByOperator(pool.copyNames, name);
     proof.requireValid();
     String top = pool.copies + "/" + name;
     List<String> all = new ArrayList<>();
@@ -139,14 +139,14 @@ final class ZfsPreservedCopies {
     }
     boolean isDataset = !all.isEmpty();
     List<String> snapshots =
-        pool.replicaOrLiveTree().stream()
+        pool.listReplicaTreeOrElseLiveTree().stream()
             .flatMap(part -> part.snapshots().stream())
             .map(SnapshotOrBookmark::name)
             .filter(each -> each.endsWith("@" + name))
             .sorted(Comparator.comparingInt(String::length).reversed())
             .toList();
     all.addAll(snapshots);
-    Optional<String> files = preservedDirectory(name).filter(this::exists);
+    Optional<String> files = findDirectoryHoldingPreservedFiles(name).filter(this::exists);
     if (files.isPresent()) {
       all.add(files.get());
       for (Mount mount : pool.mounts.read()) {
@@ -161,7 +161,7 @@ final class ZfsPreservedCopies {
       return all;
     }
     if (files.isPresent()) {
-      deleteTree(pool.mounts.localPath(files.get()));
+      deleteTree(pool.mounts.toPathAccessibleToThisProcess(files.get()));
     }
     for (String snapshot : snapshots) {
       zfs.destroy(proof, "destroy", snapshot);
@@ -177,7 +177,7 @@ final class ZfsPreservedCopies {
    * off a mount point. The path is read from a ZFS property, and is ignored unless the directory is
    * named after the copy.
    */
-  private Optional<String> preservedDirectory(String name) throws IOException {
+  private Optional<String> findDirectoryHoldingPreservedFiles(String name) throws IOException {
     String dataset = pool.copies + "/" + name;
     return pool.exists(dataset)
         ? Optional.of(pool.getProperty(FILES_PROPERTY, dataset))
@@ -186,7 +186,7 @@ final class ZfsPreservedCopies {
   }
 
   private boolean exists(String path) {
-    return Files.exists(pool.mounts.localPath(path), NOFOLLOW_LINKS);
+    return Files.exists(pool.mounts.toPathAccessibleToThisProcess(path), NOFOLLOW_LINKS);
   }
 
   private static String hiddenSiblingPath(String path, String copyName) {

@@ -74,7 +74,7 @@ final class ZfsReplicaRestructurer {
    */
   List<String> listPreservedFormerReplicas() throws IOException {
     List<String> replaced = new ArrayList<>();
-    for (String name : pool.listReplicaAndCopyNames()) {
+    for (String name : pool.listReplicaAndPreservedCopyNames()) {
       String dataset = pool.copies + "/" + name;
       if (pool.copyNames.isPreservedCopyName(name)
           && !pool.getProperty(REPLACED_PROPERTY, dataset).equals("-")) {
@@ -88,7 +88,7 @@ final class ZfsReplicaRestructurer {
    * Returns the datasets of the former replica that was most recently replaced as a whole and set
    * aside for the operator. The list is empty if there is no such replica.
    */
-  List<ZfsDatasetInfo> listDatasetsOfLastReplacedReplica() throws IOException {
+  List<ZfsDatasetInfo> listDatasetsOfNewestFormerReplica() throws IOException {
     for (String dataset : listPreservedFormerReplicas()) {
       if (pool.getProperty(REPLACED_PROPERTY, dataset).equals(LATEST)) {
         return pool.listTree(dataset);
@@ -103,7 +103,7 @@ final class ZfsReplicaRestructurer {
    *
    * @param targetPaths maps each dataset's current name to its path in the replica
    */
-  void renameToTargetPaths(GenerationName name, Map<String, String> targetPaths, long epoch)
+  void renameReceivedDatasetsToFinalPaths(GenerationName name, Map<String, String> targetPaths, long epoch)
       throws IOException {
     for (Map.Entry<String, String> part : targetPaths.entrySet()) {
       zfs.run(
@@ -116,7 +116,7 @@ final class ZfsReplicaRestructurer {
   }
 
   void completePendingChanges(long epoch) throws IOException {
-    for (String name : pool.listReplicaAndCopyNames()) {
+    for (String name : pool.listReplicaAndPreservedCopyNames()) {
       String dataset = pool.copies + "/" + name;
       if (dataset.startsWith(rewindPrefix)) {
         cloneReplicaAtGeneration(
@@ -151,7 +151,7 @@ final class ZfsReplicaRestructurer {
       }
       if (!pool.exists(clone)) {
         List<String> command = new ArrayList<>(List.of("clone"));
-        part.replicaProperties()
+        part.propertiesToSetOnReplica()
             .forEach((name, value) -> command.addAll(List.of("-o", name + "=" + value)));
         command.addAll(List.of(part.snapshotName(generation), clone));
         zfs.run(command);
@@ -202,24 +202,24 @@ final class ZfsReplicaRestructurer {
    * child is only renamed here, and snapshot pruning destroys it later. A child with local changes
    * is kept for the operator instead.
    */
-  private void moveDeletedChildOutOfReplica(ZfsDatasetInfo top, long epoch) throws IOException {
-    for (ZfsDatasetInfo part : pool.listTree(top.name())) {
+  private void moveDeletedChildOutOfReplica(ZfsDatasetInfo deletedChild, long epoch) throws IOException {
+    for (ZfsDatasetInfo part : pool.listTree(deletedChild.name())) {
       List<String> changes = deletion.findUnsnapshottedChanges(part);
       if (!changes.isEmpty()) {
         log.warn(
             "ssyncd keeps {} as a preserved copy, which is not replicated, because {}.",
-            top.name(),
+            deletedChild.name(),
             String.join(", and ", changes));
-        pool.renameToPreservedCopy(top.name(), epoch);
+        pool.renameToPreservedCopy(deletedChild.name(), epoch);
         return;
       }
     }
     zfs.run(
         "rename",
-        top.name(),
+        deletedChild.name(),
         pool.copies
             + "/"
-            + pool.copyNames.newRemovedChildName(epoch, pool.listReplicaAndCopyNames()));
+            + pool.copyNames.newCopyNameForRemovedChildDataset(epoch, pool.listReplicaAndPreservedCopyNames()));
   }
 
   private void moveReceivedDatasetsIntoReplica(GenerationName name) throws IOException {

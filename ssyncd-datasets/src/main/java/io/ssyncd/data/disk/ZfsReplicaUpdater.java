@@ -70,13 +70,13 @@ final class ZfsReplicaUpdater {
    * The planned transfer of one offered dataset.
    *
    * @param receivingDatasetName the name of the receiving dataset
-   * @param target the existing receiving dataset; null if it is new
+   * @param existingReceivingDataset the existing receiving dataset; null if it is new
    * @param baseSnapshotGuid the GUID of the incremental base snapshot; empty for a full transfer
    */
   private record Transfer(
       SnapshotOffer.DatasetOrSubvolume part,
       String receivingDatasetName,
-      @Nullable ZfsDatasetInfo target,
+      @Nullable ZfsDatasetInfo existingReceivingDataset,
       String baseSnapshotGuid) {}
 
   ZfsReplicaUpdater(ZfsPool pool, GenerationName name, SnapshotOffer from, long epoch) {
@@ -143,7 +143,7 @@ final class ZfsReplicaUpdater {
     new ZfsReplicaRestructurer(pool).completePendingChanges(epoch);
     ZfsCleanup deletion = new ZfsCleanup(pool);
     for (ZfsDatasetInfo part : listDatasetsWithInterruptedReceive(pool)) {
-      deletion.abortReceive(part);
+      deletion.discardPartiallyReceivedStream(part);
     }
     deletion.discardStagedDatasets(epoch);
   }
@@ -176,7 +176,7 @@ final class ZfsReplicaUpdater {
             "Cannot resume the transfer of {}. Restarting it from the beginning: {}",
             part.name(),
             e.getMessage());
-        deletion.abortReceive(part);
+        deletion.discardPartiallyReceivedStream(part);
       }
     }
   }
@@ -207,9 +207,9 @@ final class ZfsReplicaUpdater {
       transfers.add(planTransfer(part, byGuid));
     }
     if (!replicaTree.isEmpty()
-        && transfers.get(0).target() == null
+        && transfers.get(0).existingReceivingDataset() == null
         && offered.get(0).incrementalBaseIds().isEmpty()) {
-      checkPreservedReplicaLimit();
+      failIfTooManyFormerReplicasAreKept();
     }
     boolean inPlace =
         incoming.isEmpty()
@@ -235,9 +235,9 @@ final class ZfsReplicaUpdater {
     }
     if (!inPlace) {
       transferHostProperties(
-          replicaTree.isEmpty() ? layout.listDatasetsOfLastReplacedReplica() : replicaTree,
+          replicaTree.isEmpty() ? layout.listDatasetsOfNewestFormerReplica() : replicaTree,
           targetPaths);
-      layout.renameToTargetPaths(name, targetPaths, epoch);
+      layout.renameReceivedDatasetsToFinalPaths(name, targetPaths, epoch);
     }
   }
 
@@ -245,7 +245,7 @@ final class ZfsReplicaUpdater {
    * Throws if too many former replicas are preserved, because a recurring failure would otherwise
    * fill the pool with full copies.
    */
-  private void checkPreservedReplicaLimit() throws IOException {
+  private void failIfTooManyFormerReplicasAreKept() throws IOException {
     List<String> replaced = layout.listPreservedFormerReplicas();
     if (replaced.size() >= MAX_REPLACED_COPIES) {
       throw DatasetException.refused(
@@ -370,10 +370,10 @@ final class ZfsReplicaUpdater {
               from,
               new SnapshotOffer.StreamRequest(
                   transfer.part().path(), transfer.baseSnapshotGuid(), ""));
-      if (transfer.target() == null) {
+      if (transfer.existingReceivingDataset() == null) {
         receive.receiveFull(transfer.receivingDatasetName());
       } else {
-        receive.receiveIncremental(transfer.target());
+        receive.receiveIncremental(transfer.existingReceivingDataset());
       }
     } catch (DatasetException e) {
       if (String.valueOf(e.getMessage()).contains("stream requires -L")) {
@@ -392,7 +392,7 @@ final class ZfsReplicaUpdater {
     if (!part.propertyValue("canmount").equals(canMount)) {
       zfs.run("set", "canmount=" + canMount, part.name());
     }
-    Map<String, String> present = part.replicaProperties();
+    Map<String, String> present = part.propertiesToSetOnReplica();
     for (String property : part.values().keySet()) {
       String value = wanted.get(property);
       if (ZfsDatasetInfo.isReplicatedProperty(property)

@@ -45,7 +45,7 @@ final class ZfsSnapshotPruner {
       ZfsPool pool, List<DatasetSnapshot> localSnapshots, @Nullable UnchangedSnapshot duplicate)
       throws IOException {
     this.pool = pool;
-    this.tree = pool.replicaOrLiveTree();
+    this.tree = pool.listReplicaTreeOrElseLiveTree();
     this.localSnapshots = localSnapshots;
     this.duplicate = duplicate;
     this.origins = pool.cloneOrigins();
@@ -88,8 +88,8 @@ final class ZfsSnapshotPruner {
       }
     }
     for (String name :
-        pool.listReplicaAndCopyNames().stream()
-            .filter(pool.copyNames::isRemovedChildName)
+        pool.listReplicaAndPreservedCopyNames().stream()
+            .filter(pool.copyNames::isCopyNameForRemovedChildDataset)
             .toList()) {
       pool.invalidateCache();
       List<ZfsDatasetInfo> deleted = pool.listTree(pool.copies + "/" + name);

@@ -45,7 +45,7 @@ class DatasetCatalogueTest {
     DatasetCatalogue now = from;
     for (int minute = 2; minute <= minutes; minute++) {
       now =
-          now.withNewest(generationAt(minute))
+          now.withNewestGeneration(generationAt(minute))
               .withRetentionPolicyApplied(
                   config,
                   List.of(new ClusterLink.Member("b", false, false, false, false)),
@@ -55,7 +55,7 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void keepsNewestGenerationOfEachRetentionPeriod() {
+  void keepsNewestSnapshotOfEachRetentionPeriod() {
 
     DatasetCatalogue later =
         catalogueAfterMinutes(2 * DAY + 70, STARTED, new SnapshotRetention(0, 2, 2, 2));
@@ -69,7 +69,7 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void clockJumpOfOneYearPrunesOnlyOneGeneration() {
+  void clockJumpOfOneYearPrunesOnlyOneSnapshot() {
     assertThat(
             new SnapshotRetention(0, 3, 0, 0)
                 .selectRetained(
@@ -83,7 +83,7 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void stopsKeepingSnapshotForLongUnreachableMember() {
+  void prunesLastSnapshotSharedWithMemberUnreachableForOverADay() {
     DatasetCatalogue held = STARTED.withUpdatedReplicaState("b", generationAt(1), null, MINUTE);
 
     assertThat(catalogueAfterMinutes(DAY, held, new SnapshotRetention(0, 64, 0, 0)).generations())
@@ -91,11 +91,11 @@ class DatasetCatalogueTest {
         .contains(generationAt(1));
     DatasetCatalogue late = catalogueAfterMinutes(DAY + 2, held, NEWEST);
     assertThat(late.generations()).containsExactly(generationAt(DAY + 2));
-    assertThat(late.newestHeldBy("b")).isEqualTo(generationAt(1));
+    assertThat(late.newestCompleteGenerationOn("b")).isEqualTo(generationAt(1));
   }
 
   @Test
-  void keepsGenerationThatIsBeingTransferred() {
+  void doesNotPruneSnapshotThatIsBeingTransferred() {
     assertThat(
             catalogueAfterMinutes(
                     9, STARTED.withUpdatedReplicaState("b", null, generationAt(1), MINUTE), NEWEST)
@@ -110,8 +110,8 @@ class DatasetCatalogueTest {
     assertThat(
             STARTED
                 .withUpdatedReplicaState("b", generationAt(1), null, MINUTE)
-                .withNewest(still)
-                .newestHeldBy("b"))
+                .withNewestGeneration(still)
+                .newestCompleteGenerationOn("b"))
         .isEqualTo(still);
   }
 
@@ -119,7 +119,7 @@ class DatasetCatalogueTest {
   void failoverMarksReplicaAsDivergedWhenItIsAheadOfNewLeader() {
     DatasetCatalogue before =
         STARTED
-            .withNewest(generationAt(2))
+            .withNewestGeneration(generationAt(2))
             .withUpdatedReplicaState("b", generationAt(1), generationAt(2), 0)
             .withUpdatedReplicaState("c", generationAt(2), null, 0);
 
@@ -136,7 +136,7 @@ class DatasetCatalogueTest {
     DatasetCatalogueTable table = new DatasetCatalogueTable();
     DatasetCatalogue next =
         STARTED
-            .withNewest(generationAt(2))
+            .withNewestGeneration(generationAt(2))
             .withUpdatedReplicaState("b", generationAt(1), generationAt(2), 5);
     byte[] first = DatasetCatalogueTable.encodeEntry("www", null, STARTED);
     byte[] second = DatasetCatalogueTable.encodeEntry("www", STARTED, next);

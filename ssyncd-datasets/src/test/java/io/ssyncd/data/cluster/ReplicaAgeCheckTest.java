@@ -46,7 +46,7 @@ class ReplicaAgeCheckTest {
   @Test
   void replicaStaysReadyWhileLeaderConfirmsThatDataIsUnchanged() {
     for (int second = 0; second <= 600; second += 60) {
-      catalogue = catalogue.withNewest(generation(1, second));
+      catalogue = catalogue.withNewestGeneration(generation(1, second));
       assertThat(readinessAt(second)).isEqualTo(READY);
       assertThat(readinessAt(second + 59)).isEqualTo(READY);
     }
@@ -58,7 +58,7 @@ class ReplicaAgeCheckTest {
   @Test
   void replicaStaysReadyDuringSlowTransferThatMakesProgress() {
     // The timestamp of the generation above simulates a forward step of the leader's clock.
-    catalogue = catalogue.withNewest(generation(2, 3600));
+    catalogue = catalogue.withNewestGeneration(generation(2, 3600));
     for (int second = 60; second < 115; second += 5) {
       pulled++;
       assertThat(readinessAt(second)).isEqualTo(READY);
@@ -67,7 +67,7 @@ class ReplicaAgeCheckTest {
 
   @Test
   void stalledTransferMakesReplicaNotReadyUntilItCompletes() {
-    catalogue = catalogue.withNewest(generation(2, 60));
+    catalogue = catalogue.withNewestGeneration(generation(2, 60));
     assertThat(readinessAt(60)).isEqualTo(READY);
     assertThat(readinessAt(80)).isEqualTo(NOT_READY);
     pulled++;
@@ -78,7 +78,7 @@ class ReplicaAgeCheckTest {
 
   @Test
   void replicaIsNotReadyWhenTransfersKeepFailingDespiteReceivingBytes() {
-    catalogue = catalogue.withNewest(generation(2, 60));
+    catalogue = catalogue.withNewestGeneration(generation(2, 60));
     failing = true;
     assertThat(readinessAt(60)).isEqualTo(READY);
     pulled++;
@@ -87,7 +87,7 @@ class ReplicaAgeCheckTest {
 
   @Test
   void reportsCatchingUpWhenReplicaIsManySnapshotsBehind() {
-    catalogue = catalogue.withNewest(generation(30, 1800));
+    catalogue = catalogue.withNewestGeneration(generation(30, 1800));
     assertThat(readinessAt(0)).isEqualTo(CATCHING_UP);
     completeTransfer();
     assertThat(readinessAt(1)).isEqualTo(READY);
@@ -95,7 +95,7 @@ class ReplicaAgeCheckTest {
 
   private void confirmUnchangedAt(long... seconds) {
     for (long second : seconds) {
-      catalogue = catalogue.withNewest(generation(1, second));
+      catalogue = catalogue.withNewestGeneration(generation(1, second));
       assertThat(readinessAt(second)).isEqualTo(READY);
     }
   }

@@ -100,7 +100,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void doesNotPreserveEmptyDirectoryAtLivePath() throws IOException {
+  void failoverDoesNotBackUpEmptyDirectoryAtDatasetPath() throws IOException {
     Files.createDirectory(b.file(""));
 
     b.goLive(1);
@@ -126,7 +126,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void deletesTheFormerLiveSubvolumeAfterItsQuarantine() throws IOException {
+  void deletesOldWritableSubvolumeAfterStepDownAndGracePeriod() throws IOException {
     a.write("text", "two");
     a.stepDown(2);
     a.driver.recoverInterruptedOperations(EPOCH);
@@ -201,7 +201,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void overlayMountKeepsDatasetInUse() throws IOException {
+  void refusesToTakeDatasetOfflineWhileOverlayMountUsesIt() throws IOException {
     a.sh(
         "mkdir \"$1/up per\" $1/work lower merged; mount -t overlay none merged"
             + " -o \"lowerdir=$PWD/lower,upperdir=$PWD/$1/up per,workdir=$PWD/$1/work\"");
@@ -216,7 +216,7 @@ class BtrfsDriverTest extends DriverContract {
 
   @ParameterizedTest
   @CsvSource({"'',true", "/..,true", "/my\\040share,true", "-other,false"})
-  void formerLiveSubvolumeIsPreservedIfExportedOverNfs(String suffix, boolean kept)
+  void stepDownKeepsOldWritableSubvolumeIfExportedOverNfs(String suffix, boolean kept)
       throws IOException {
     Path export = Path.of(a.set.liveLocation() + suffix).normalize();
     Files.writeString(a.nfsExports(), export + "\t10.0.0.0/8(rw,sync,no_subtree_check)\n");
@@ -273,7 +273,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void pruningKeepsSnapshotsThatNoLaterSnapshotReplaces() throws IOException {
+  void pruningKeepsSnapshotUnlessANewerCommittedSnapshotRemains() throws IOException {
     a.write("text", "never a generation");
     GenerationName uncommitted = new GenerationName(0, 2);
     a.driver.takeSnapshot(uncommitted, generation(1));
@@ -285,7 +285,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverSavesExistingDirectoryWhenReplicasAreInAnotherSubvolume() throws IOException {
+  void failoverBacksUpDirectoryAtDatasetPathIntoAnotherSubvolume() throws IOException {
     b.sh("btrfs subvolume create own$1; mkdir -p $1/deep; echo default > $1/deep/index.html");
     Path copies = Path.of(b.set.liveLocation()).resolveSibling("own" + b.set.name());
     b.useCopies(copies);
@@ -307,7 +307,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void droppingPreservedSymlinkDoesNotDeleteLinkTarget() throws IOException {
+  void deletingBackupOfSymlinkDoesNotDeleteLinkTarget() throws IOException {
     b.sh("mkdir $1-target; echo kept > $1-target/text; ln -s \"$PWD/$1-target\" $1");
     b.goLive(1);
 

@@ -97,7 +97,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void snapshotDetectsFileChangesButIgnoresRoleChanges() throws IOException {
+  void failoverAloneDoesNotCountAsDatasetChangeButFileEditsDo() throws IOException {
     b.goLive(1);
     b.driver.takeOffline(EPOCH);
     assertThat(b.driver.takeSnapshot(generation(2), generation(1))).isZero();
@@ -145,7 +145,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void interruptedStreamCreatesNoGeneration() throws IOException {
+  void interruptedTransferCreatesNoSnapshotOnReceiver() throws IOException {
     a.write("large", "y".repeat(LARGE));
     a.snapshot(2);
 
@@ -175,7 +175,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void preservesUnrelatedDatasetAtLivePath() throws IOException {
+  void failoverBacksUpUnrelatedDatasetFoundAtConfiguredPath() throws IOException {
     b.create();
     b.write("text", "a stranger's");
 

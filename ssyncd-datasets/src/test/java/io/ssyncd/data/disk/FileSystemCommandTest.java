@@ -57,7 +57,7 @@ class FileSystemCommandTest {
   }
 
   @Test
-  void refusesToDestroyDataUnlessDeletionIsProvenSafe() throws IOException {
+  void refusesToDestroyDataWhenSafetyCheckFails() throws IOException {
     FileSystemCommand program = script("rwx------", "touch \"$0.ran\"");
     DatasetSnapshot first = new DatasetSnapshot(new GenerationName(7, 1), "a", 0);
     DatasetSnapshot second = new DatasetSnapshot(new GenerationName(7, 2), "b", 0);
@@ -72,7 +72,7 @@ class FileSystemCommandTest {
             SafeToDeleteProof.forSupersededSnapshot(first.name(), List.of(first, uncommitted)),
             SafeToDeleteProof.forDataEqualToSnapshot("x", true),
             SafeToDeleteProof.forIncompleteData("x").invalidatedBy(true, "it is in use"),
-            SafeToDeleteProof.forOperatorDrop(new PreservedCopyNames("www"), "www"))) {
+            SafeToDeleteProof.forCopyDroppedByOperator(new PreservedCopyNames("www"), "www"))) {
       assertThatThrownBy(() -> program.destroy(failing, "subvolume", "delete", "x"))
           .hasMessageContaining("is kept because");
     }

@@ -191,7 +191,7 @@ final class TestDisk {
   String zfs(String... arguments) {
     return host.run(Stream.concat(Stream.of("zfs"), Stream.of(arguments)).toArray(String[]::new))
         .assertSuccess()
-        .out()
+        .stdout()
         .strip();
   }
 

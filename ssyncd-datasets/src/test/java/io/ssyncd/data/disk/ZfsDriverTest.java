@@ -43,7 +43,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void cachesSnapshotListUntilDriverChangesPoolOrNextCycleBegins() throws IOException {
+  void cachesSnapshotListUntilNextTransferOrReplicationCycle() throws IOException {
     a.write("text", "more");
     DatasetSnapshot second = a.snapshot(2);
     b.driver.beginReplicationCycle();
@@ -221,7 +221,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void fullTransferKeepsLocalPropertiesAndFailsIfTooManyOldReplicasExist() throws IOException {
+  void fullCopyKeepsLocalZfsPropertiesAndLimitsBackupsOfOldReplicas() throws IOException {
     b.zfs("set", "my:backup=two words", replicaNameOnB());
     for (int number = 2; number <= 3; number++) {
       a.snapshot(number);
@@ -264,7 +264,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverMovesLocalFilesAtMountPointIntoDroppableCopy() throws IOException {
+  void failoverBacksUpLocalFilesFoundAtMountPoint() throws IOException {
     Files.createDirectories(b.file("empty"));
     assertThat(b.driver.diskStatus().strayPaths()).isEmpty();
     b.write("only-here", "of b");
@@ -336,7 +336,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void droppingPreservedCopyDeletesFilesWithoutFollowingSymlinks() throws IOException {
+  void deletingBackupOfLocalFilesDoesNotFollowSymlinks() throws IOException {
     b.sh("mkdir -p $1/a/b $1-target; touch $1/a/b/file; echo kept > $1-target/text");
     b.sh("ln -s ../../$1-target $1/a/link");
     b.goLive(1);
@@ -348,7 +348,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void dryRunOfDroppingPreservedCopyListsAllDatasetsAndSnapshots() throws IOException {
+  void dryRunOfDeletingBackupListsItsDatasetsAndSnapshots() throws IOException {
     createAndReplicateChildren("p");
     b.zfs("snapshot", replicaNameOnB() + "/p@mine");
     b.driver.rollBackReplica(null, EPOCH);
@@ -379,7 +379,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverKeepsManualWritesToChildDatasetInStagingArea() throws IOException {
+  void failoverKeepsManualWritesToNewChildDatasetOfUnfinishedTransfer() throws IOException {
     a.zfs("create", a.set.liveLocation() + "/new");
     a.snapshot(2);
     String id = a.driver.offerSnapshotForTransfer(generation(2)).parts().get(1).id();
@@ -411,7 +411,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void pruningKeepsSnapshotThatNoLaterSnapshotReplaces() throws IOException {
+  void pruningKeepsSnapshotIfNoNewerSnapshotExists() throws IOException {
     a.write("text", "two");
     a.driver.takeSnapshot(generation(2), generation(1));
 
@@ -424,7 +424,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void rejectsDestructiveCommandsWithoutDeletionProof() {
+  void rejectsDestructiveZfsCommandsThatSkipSafetyCheck() {
     FileSystemCommand zfs = new FileSystemCommand(List.of("false"));
     for (String command :
         List.of("destroy -r a", "rollback a@b", "receive -A a", "receive -uF a", "recv -u -F a")) {
@@ -457,7 +457,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void refusesStreamRequestWithUnknownPathBaseOrResumeToken() throws IOException {
+  void refusesToSendIfPathOrBaseSnapshotOrResumeTokenIsInvalid() throws IOException {
     SnapshotOffer offer = a.driver.offerSnapshotForTransfer(generation(1));
     for (SnapshotOffer.StreamRequest request :
         List.of(

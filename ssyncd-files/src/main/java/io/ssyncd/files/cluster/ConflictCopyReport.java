@@ -13,13 +13,13 @@ import java.util.List;
 /**
  * A member's report of its conflict copies (backups of overwritten local edits) for one file set.
  * It omits the copies that an operator has dismissed. It is encoded as {@code count i32 | n u8 |
- * text[n]}, where the n texts are the lines of {@code newest}.
+ * text[n]}, where the n texts are the lines of {@code newestCopyDescriptions}.
  *
  * @param count the number of copies
- * @param newest one line for each of the newest copies, with the edited file, the reason why it was
+ * @param newestCopyDescriptions one line for each of the newest copies, with the edited file, the reason why it was
  *     overwritten, and the copy's path
  */
-record ConflictCopyReport(int count, List<String> newest) {
+record ConflictCopyReport(int count, List<String> newestCopyDescriptions) {
   static final ConflictCopyReport NONE = new ConflictCopyReport(0, List.of());
 
   /** The maximum number of conflict copies that a report lists individually. */
@@ -34,7 +34,7 @@ record ConflictCopyReport(int count, List<String> newest) {
   private static final int MAX_LINE_CHARS = 2_500;
 
   ConflictCopyReport {
-    newest = List.copyOf(newest);
+    newestCopyDescriptions = List.copyOf(newestCopyDescriptions);
   }
 
   /**
@@ -65,7 +65,7 @@ record ConflictCopyReport(int count, List<String> newest) {
           + ". The conflict copy is "
           + root
           + "/"
-          + edit.copy();
+          + edit.conflictCopyPath();
     }
     String change =
         edit.undoneOwnerAndMode().equals(UndoneChanges.DELETED)
@@ -84,8 +84,8 @@ record ConflictCopyReport(int count, List<String> newest) {
 
   void write(DataOutputStream out) throws IOException {
     out.writeInt(count);
-    out.writeByte(newest.size());
-    for (String line : newest) {
+    out.writeByte(newestCopyDescriptions.size());
+    for (String line : newestCopyDescriptions) {
       out.writeUTF(line);
     }
   }

@@ -43,7 +43,7 @@ final class ConflictCopyTracker {
   }
 
   /** Reloads the list of conflict copies from disk, without contacting other members. */
-  void reloadCopies() {
+  void reloadConflictCopyListFromDisk() {
     List<DisplacedEdit> now;
     try {
       now = tree.displacedEdits();
@@ -63,11 +63,11 @@ final class ConflictCopyTracker {
    * including versions that this member never installed.
    */
   void deleteCopiesContainedInRolledOutVersions() {
-    reloadCopies();
+    reloadConflictCopyListFromDisk();
     if (copies.isEmpty() || System.nanoTime() - retryNanos < 0) {
       return;
     }
-    long oldestBase = copies.stream().mapToLong(DisplacedEdit::base).min().orElseThrow();
+    long oldestBase = copies.stream().mapToLong(DisplacedEdit::previousVersion).min().orElseThrow();
     List<FileSetVersion> proven =
         context.table().historyOf(tree.fileSetConfig().name()).all().stream()
             .filter(
@@ -81,7 +81,7 @@ final class ConflictCopyTracker {
         retryNanos = System.nanoTime() + context.timings().stateRefreshInterval().toNanos();
       }
     }
-    reloadCopies();
+    reloadConflictCopyListFromDisk();
   }
 
   private boolean deleteCopiesContainedIn(FileSetVersion version) {
@@ -92,7 +92,7 @@ final class ConflictCopyTracker {
               .blobFetcher()
               .fetchManifest(name, version.manifest(), version.author())
               .manifest();
-      return tree.deleteConflictCopiesContainedIn(version.number(), manifest);
+      return tree.deleteConflictCopiesMatchingVersion(version.number(), manifest);
     } catch (IOException e) {
       log.debug(
           "File set {}: cannot compare the conflict copies with version {}.",
@@ -111,7 +111,7 @@ final class ConflictCopyTracker {
         "File set {}: an operator dismissed {} conflict copies.",
         tree.fileSetConfig().name(),
         dismissed.size());
-    reloadCopies();
+    reloadConflictCopyListFromDisk();
     return dismissed.size();
   }
 }

@@ -42,13 +42,13 @@ final class DuplicateEdits {
   /**
    * Returns whether installing {@code incoming} would overwrite or delete a file that a user has
    * saved locally without changing its content. Such a file has the same content as in the
-   * installed version, {@code outgoing}, but a different modification time.
+   * installed version, {@code installed}, but a different modification time.
    */
   static boolean wouldReplaceFileRewrittenWithSameContent(
-      Manifest outgoing, Manifest local, Manifest incoming) {
+      Manifest installed, Manifest local, Manifest incoming) {
     Map<String, TreeEntry> here = local.byPath();
     Map<String, TreeEntry> after = incoming.byPath();
-    for (TreeEntry entry : outgoing.entries()) {
+    for (TreeEntry entry : installed.entries()) {
       TreeEntry found = here.get(entry.path());
       if (entry.type() == TreeEntry.Type.FILE
           && found != null

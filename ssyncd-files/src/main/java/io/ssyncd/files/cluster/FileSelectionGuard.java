@@ -42,31 +42,31 @@ final class FileSelectionGuard {
         .toList();
   }
 
-  private boolean hasDifferentSelection(ClusterLink.Member member) {
+  private boolean hasDifferentFileFilters(ClusterLink.Member member) {
     FileSetMemberState memberState = peers.stateOf(member, set.name());
     return memberState != null
-        && memberState.settingsDigest().selectionHash() != own.selectionHash();
+        && memberState.settingsDigest().fileFilterHash() != own.fileFilterHash();
   }
 
   /**
    * Stores the names of the members that last reported the same {@code exclude} and {@code only}
    * settings as this member.
    */
-  void recordMatchingMembers() {
+  void saveMembersWithSameFileFilters() {
     if (set.only().isEmpty()) {
       return;
     }
-    Set<String> before = stateFile.membersWithSameFileFilters(own.selectionHash());
+    Set<String> before = stateFile.membersWithSameFileFilters(own.fileFilterHash());
     Set<String> agreed = new TreeSet<>();
     for (ClusterLink.Member member : otherMembersHoldingSet()) {
       if (peers.hasReported(member)
-          ? peers.stateOf(member, set.name()) != null && !hasDifferentSelection(member)
+          ? peers.stateOf(member, set.name()) != null && !hasDifferentFileFilters(member)
           : before.contains(member.name())) {
         agreed.add(member.name());
       }
     }
     try {
-      stateFile.saveMembersWithSameFileFilters(own.selectionHash(), agreed);
+      stateFile.saveMembersWithSameFileFilters(own.fileFilterHash(), agreed);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -76,7 +76,7 @@ final class FileSelectionGuard {
   String publishBlockedReason() {
     List<String> differing =
         otherMembersHoldingSet().stream()
-            .filter(member -> member.reachable() && hasDifferentSelection(member))
+            .filter(member -> member.reachable() && hasDifferentFileFilters(member))
             .map(ClusterLink.Member::name)
             .toList();
     if (!differing.isEmpty()) {
@@ -89,8 +89,8 @@ final class FileSelectionGuard {
     if (set.only().isEmpty()) {
       return "";
     }
-    recordMatchingMembers();
-    Set<String> agreed = stateFile.membersWithSameFileFilters(own.selectionHash());
+    saveMembersWithSameFileFilters();
+    Set<String> agreed = stateFile.membersWithSameFileFilters(own.fileFilterHash());
     List<String> unknown =
         otherMembersHoldingSet().stream()
             .map(ClusterLink.Member::name)

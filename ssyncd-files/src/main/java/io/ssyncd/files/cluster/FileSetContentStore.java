@@ -43,10 +43,10 @@ final class FileSetContentStore {
   /**
    * A decoded manifest from the local store.
    *
-   * @param digest the manifest's hash without modification times
-   * @param contents the hashes of all files in the manifest
+   * @param digestIgnoringTimes the manifest's hash without modification times
+   * @param contentHashes the hashes of all files in the manifest
    */
-  record LoadedManifest(Manifest manifest, Hash digest, Set<Hash> contents) {}
+  record LoadedManifest(Manifest manifest, Hash digestIgnoringTimes, Set<Hash> contentHashes) {}
 
   /**
    * An operation that stores blobs. No manifest refers to these blobs until the operation has
@@ -83,8 +83,8 @@ final class FileSetContentStore {
   }
 
   /** Returns whether the manifest and all of its file contents are stored on this host. */
-  boolean isComplete(Hash manifest) throws IOException {
-    return blobs.has(manifest) && blobs.findMissing(load(manifest).contents()).isEmpty();
+  boolean hasManifestAndAllItsBlobs(Hash manifest) throws IOException {
+    return blobs.has(manifest) && blobs.findMissing(load(manifest).contentHashes()).isEmpty();
   }
 
   private LoadedManifest cacheManifest(Hash manifest, Manifest decodedManifest) {
@@ -157,14 +157,14 @@ final class FileSetContentStore {
    * hashes. This access check prevents a member from fetching the contents of a file set that it
    * does not hold.
    */
-  boolean belongsToSet(String set, Hash manifest, List<Hash> hashes) throws IOException {
+  boolean areBlobsPartOfFileSet(String set, Hash manifest, List<Hash> hashes) throws IOException {
     boolean belongsToSet =
         table.historyOf(set).all().stream().anyMatch(each -> each.manifest().equals(manifest))
             || pins.entrySet().stream()
                 .anyMatch(
                     pin -> pin.getKey().startsWith(set + '/') && pin.getValue().equals(manifest));
     return belongsToSet
-        && (hashes.equals(List.of(manifest)) || load(manifest).contents.containsAll(hashes));
+        && (hashes.equals(List.of(manifest)) || load(manifest).contentHashes.containsAll(hashes));
   }
 
   /**
@@ -196,16 +196,16 @@ final class FileSetContentStore {
    *
    * @return false if the collection was skipped because blobs are being added
    */
-  boolean collectGarbage(String self) throws IOException {
+  boolean collectGarbage(String localMemberName) throws IOException {
     if (!gcLock.writeLock().tryLock()) {
       return false;
     }
     try {
-      Set<Hash> named = manifestsRetainedBy(self);
+      Set<Hash> named = manifestsRetainedBy(localMemberName);
       named.addAll(pins.values());
       for (Hash manifest : Set.copyOf(named)) {
         if (blobs.has(manifest)) {
-          named.addAll(load(manifest).contents);
+          named.addAll(load(manifest).contentHashes);
         }
       }
       named.addAll(manifestHashesOfMatchingVersions(each -> true));

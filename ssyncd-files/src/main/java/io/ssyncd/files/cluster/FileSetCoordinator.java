@@ -131,7 +131,7 @@ final class FileSetCoordinator {
       rolloutPlanners.clear();
     }
     if (!leads || now - lastRunNanos > PROCESS_PAUSE_THRESHOLD.toNanos()) {
-      sets.peerStates().resetAbsenceTimer();
+      sets.peerStates().restartUnresponsiveMemberTimeout();
     }
     lastRunNanos = now;
     sets.peerStates().publishDigestAndPollPeers(leads && isRolloutInProgress());
@@ -163,7 +163,7 @@ final class FileSetCoordinator {
                             context.timings(),
                             sets.peerStates()::stateOf,
                             (member, version) -> askMemberToReloadService(member, name, version)))
-                .nextStep(versions, sets.peerStates().membersToAwait(name, set), System.nanoTime());
+                .nextStep(versions, sets.peerStates().membersThatRolloutMustWaitFor(name, set), System.nanoTime());
     if (step != null) {
       log.info("{}", step);
       proposing.add(name);

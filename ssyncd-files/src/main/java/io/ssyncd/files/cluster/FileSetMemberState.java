@@ -31,8 +31,8 @@ import org.jspecify.annotations.Nullable;
  * @param fullScanManifestHash the hash of the manifest from the last full scan, which other members
  *     can fetch
  * @param lastScanMs the time of that scan by the member's clock; 0 for never
- * @param prepared the progress of the newest version that the member had to stage and check
- * @param reloaded the progress of the newest version that the member's service had to reload
+ * @param preparationProgress the progress of the newest version that the member had to stage and check
+ * @param reloadProgress the progress of the newest version that the member's service had to reload
  * @param settingsDigest the member's settings for the file set
  * @param problem why the member differs from the cluster; empty if there is no problem
  * @param conflictCopies the conflict copies that are neither in a version nor dismissed
@@ -45,8 +45,8 @@ record FileSetMemberState(
     @Nullable Hash digest,
     @Nullable Hash fullScanManifestHash,
     long lastScanMs,
-    FileSetStepProgress prepared,
-    FileSetStepProgress reloaded,
+    FileSetStepProgress preparationProgress,
+    FileSetStepProgress reloadProgress,
     FileSetSettingsDigest settingsDigest,
     String problem,
     ConflictCopyReport conflictCopies,
@@ -65,26 +65,26 @@ record FileSetMemberState(
    * Returns whether {@link #problem} reports a problem that prevents the member from applying a
    * version. Unpublished edits and unreplicated files do not prevent that.
    */
-  boolean isBlocked() {
+  boolean isBlockedFromApplyingVersions() {
     return !problem.isEmpty()
         && !problem.startsWith(UNPUBLISHED_PREFIX)
         && !problem.startsWith(WITHHELD_PREFIX);
   }
 
   private FileSetMemberState withConflictCopiesAndUnreplicatedFiles(
-      ConflictCopyReport report, String withheldFiles) {
+      ConflictCopyReport report, String unreplicatedFilesDescription) {
     return new FileSetMemberState(
         liveVersion,
         matchesVersion,
         digest,
         fullScanManifestHash,
         lastScanMs,
-        prepared,
-        reloaded,
+        preparationProgress,
+        reloadProgress,
         settingsDigest,
         problem,
         report,
-        withheldFiles);
+        unreplicatedFilesDescription);
   }
 
   static byte[] encode(SortedMap<String, FileSetMemberState> sets) {
@@ -129,8 +129,8 @@ record FileSetMemberState(
     writeHash(out, digest);
     writeHash(out, fullScanManifestHash);
     out.writeLong(lastScanMs);
-    prepared.write(out);
-    reloaded.write(out);
+    preparationProgress.write(out);
+    reloadProgress.write(out);
     settingsDigest.write(out);
     out.writeUTF(problem);
   }

@@ -84,22 +84,22 @@ abstract class FileSetOperatorCommands implements FileSets {
   }
 
   private static FileSetStatus.MemberCopyStatus memberStatus(
-      ClusterLink.Member member, @Nullable FileSetMemberState reported, long current) {
+      ClusterLink.Member member, @Nullable FileSetMemberState reported, long currentVersion) {
     if (reported == null) {
       return FileSetStatus.MemberCopyStatus.forMemberWithoutReport(
           member.name(), member.reachable());
     }
-    boolean holds = reported.matchesVersion() && reported.liveVersion() == current;
+    boolean holds = reported.matchesVersion() && reported.liveVersion() == currentVersion;
     boolean equal =
-        holds && reported.reloaded().hasVersionAndState(current, FileSetStepProgress.State.READY);
+        holds && reported.reloadProgress().hasVersionAndState(currentVersion, FileSetStepProgress.State.READY);
     String text = reported.problem();
     if (!equal && text.isEmpty()) {
       text =
           holds
               ? "the service has not reloaded the file set's current version yet"
-              : reported.liveVersion() == current && current != 0
+              : reported.liveVersion() == currentVersion && currentVersion != 0
                   ? "the files have unpublished edits"
-                  : current == 0
+                  : currentVersion == 0
                       ? "no version has been published yet"
                       : "the file set's current version has not been applied yet";
     }
@@ -174,7 +174,7 @@ abstract class FileSetOperatorCommands implements FileSets {
   }
 
   @Override
-  public CompletableFuture<FileSetVersion> restore(String set, long version) {
+  public CompletableFuture<FileSetVersion> republishEarlierVersion(String set, long version) {
     FileSetWorker worker = requireWorkerForFileSet(set);
     return submitPublication(
         worker, done -> worker.publisher().republishEarlierVersion(version, done));
@@ -246,7 +246,7 @@ abstract class FileSetOperatorCommands implements FileSets {
   public CompletableFuture<Manifest> manifest(String set, String of) {
     FileSetWorker worker = requireWorkerForFileSet(set);
     if (of.isEmpty()) {
-      return callOnFileSetThread(worker, () -> worker.tree().readCurrentManifest());
+      return callOnFileSetThread(worker, () -> worker.tree().readManifestOfLiveDirectory());
     }
     Optional<ClusterLink.Member> member =
         FileSetPeerStates.membersHoldingSet(context().link(), worker.tree().fileSetConfig())
@@ -295,7 +295,7 @@ abstract class FileSetOperatorCommands implements FileSets {
     for (FileSetVersion version : history(set)) {
       Hash manifest = version.manifest();
       if (context().contents().blobs().has(manifest)
-          && context().contents().belongsToSet(set, manifest, List.of(hash))) {
+          && context().contents().areBlobsPartOfFileSet(set, manifest, List.of(hash))) {
         context()
             .blobFetcher()
             .fetchBlobs(worker.name(), manifest, List.of(hash), version.author(), left -> {});

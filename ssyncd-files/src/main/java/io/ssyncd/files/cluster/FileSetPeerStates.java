@@ -154,7 +154,7 @@ final class FileSetPeerStates {
    * Restarts the timeout after which rollouts stop waiting for a member that does not respond. Call
    * this method when polling resumes after a pause.
    */
-  void resetAbsenceTimer() {
+  void restartUnresponsiveMemberTimeout() {
     sinceNanos = System.nanoTime();
   }
 
@@ -200,14 +200,14 @@ final class FileSetPeerStates {
    * Returns the members that a new version must wait for. Omits members that have been silent for
    * too long or do not have the file set configured.
    */
-  List<ClusterLink.Member> membersToAwait(String name, @Nullable FileSet set) {
+  List<ClusterLink.Member> membersThatRolloutMustWaitFor(String name, @Nullable FileSet set) {
     return membersHoldingSet(link, set).stream()
-        .filter(member -> member.self() || !isAbsent(member.name()))
+        .filter(member -> member.self() || !isUnresponsivePastTimeout(member.name()))
         .filter(member -> !hasReported(member) || stateOf(member, name) != null)
         .toList();
   }
 
-  private boolean isAbsent(String member) {
+  private boolean isUnresponsivePastTimeout(String member) {
     PeerReport last = lastReports.get(member);
     boolean silent = last == null || hasElapsed(last.atNanos, timings.absenceTimeout());
     return silent && hasElapsed(sinceNanos, timings.absenceTimeout());

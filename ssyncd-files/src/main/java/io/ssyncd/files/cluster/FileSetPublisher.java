@@ -84,22 +84,22 @@ final class FileSetPublisher {
   }
 
   /**
-   * Publishes the live directory, or the directory {@code from}, as a new version, and completes
+   * Publishes the live directory, or the directory {@code sourceDirectory}, as a new version, and completes
    * {@code done} with the outcome. See {@link io.ssyncd.files.FileSets#publish}.
    */
   void publish(
-      Optional<Path> from,
+      Optional<Path> sourceDirectory,
       String note,
       boolean dryRun,
-      boolean force,
+      boolean allowMassDeletion,
       CompletableFuture<FileSetVersion> done) {
     ManifestCollector collector =
         before ->
-            from.isPresent()
-                ? tree.prepareForPublishing(from.get(), before, force)
-                : tree.prepareForPublishing(before, force);
+            sourceDirectory.isPresent()
+                ? tree.prepareForPublishing(sourceDirectory.get(), before, allowMassDeletion)
+                : tree.prepareForPublishing(before, allowMassDeletion);
     ProposalSource source =
-        from.isEmpty() ? ProposalSource.LIVE_DIRECTORY : ProposalSource.IMPORTED;
+        sourceDirectory.isEmpty() ? ProposalSource.LIVE_DIRECTORY : ProposalSource.IMPORTED;
     publish(collector, source, new PublishOptions(note, dryRun), done);
   }
 
@@ -134,11 +134,11 @@ final class FileSetPublisher {
       if (current != null
           && currentManifest != null
           && !options.dryRun()
-          && currentManifest.digest().equals(contents.load(manifest).digest())
+          && currentManifest.digestIgnoringTimes().equals(contents.load(manifest).digestIgnoringTimes())
           && (source == ProposalSource.LIVE_DIRECTORY
               || currentManifest
-                  .digest()
-                  .equals(ManifestCodec.digestIgnoringTimes(tree.readCurrentManifest())))) {
+                  .digestIgnoringTimes()
+                  .equals(ManifestCodec.digestIgnoringTimes(tree.readManifestOfLiveDirectory())))) {
         done.complete(current);
       } else {
         ownVersions.recordProposal(history.newestNumber(), manifest, source);
@@ -188,7 +188,7 @@ final class FileSetPublisher {
                     .fetchBlobs(
                         name,
                         restoredVersion.manifest(),
-                        named.contents(),
+                        named.contentHashes(),
                         restoredVersion.author(),
                         left -> {});
                 return named;

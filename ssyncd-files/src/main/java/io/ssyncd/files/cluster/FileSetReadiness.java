@@ -98,13 +98,13 @@ final class FileSetReadiness {
               : "the files cannot be read, or exceed a file set limit");
     }
     if (state.liveVersion() != currentVersion) {
-      return !state.isBlocked()
+      return !state.isBlockedFromApplyingVersions()
           ? Readiness.catchingUp(
               "version " + currentVersion + " is being applied", 0, Duration.ZERO)
           : Readiness.notReady(
               "version " + currentVersion + " cannot be applied; see ssyncdctl files status");
     }
-    if (state.reloaded().hasVersionAndState(currentVersion, FileSetStepProgress.State.REFUSED)) {
+    if (state.reloadProgress().hasVersionAndState(currentVersion, FileSetStepProgress.State.REFUSED)) {
       return Readiness.notReady("the service failed to reload version " + currentVersion);
     }
     if (worker.localEditPublisher().refusalReason() == RefusedException.RefusalReason.SHRUNK) {

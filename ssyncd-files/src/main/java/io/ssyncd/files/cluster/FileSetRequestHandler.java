@@ -100,13 +100,13 @@ final class FileSetRequestHandler {
    * Returns the requested file contents, but only to a member that is configured to hold the file
    * set.
    */
-  private byte[] readContents(String from, FileSet set, FileSetPeerRequest request)
+  private byte[] readContents(String requestingMember, FileSet set, FileSetPeerRequest request)
       throws IOException {
     if (FileSetPeerStates.membersHoldingSet(context.link(), set).stream()
-        .noneMatch(to -> to.name().equals(from))) {
-      throw new IOException(from + " is not a member of file set " + set.name());
+        .noneMatch(to -> to.name().equals(requestingMember))) {
+      throw new IOException(requestingMember + " is not a member of file set " + set.name());
     }
-    if (!context.contents().belongsToSet(set.name(), request.manifest(), request.hashes())) {
+    if (!context.contents().areBlobsPartOfFileSet(set.name(), request.manifest(), request.hashes())) {
       throw new IOException(
           "no version of file set "
               + set.name()

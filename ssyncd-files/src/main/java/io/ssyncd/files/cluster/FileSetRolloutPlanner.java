@@ -65,7 +65,7 @@ final class FileSetRolloutPlanner {
       return null;
     }
     return open.state() == State.STAGED
-        ? decideNextStepForStagedVersion(open, versions.dryRun(), awaitedMembers, nowNanos)
+        ? decideNextStepForStagedVersion(open, versions.newestIsDryRun(), awaitedMembers, nowNanos)
         : advanceRollingReload(open, awaitedMembers, nowNanos);
   }
 
@@ -78,7 +78,7 @@ final class FileSetRolloutPlanner {
     List<String> waiting = new ArrayList<>();
     for (ClusterLink.Member member : awaitedMembers) {
       FileSetMemberState state = states.apply(member, set);
-      FileSetStepProgress progress = state == null ? FileSetStepProgress.NONE : state.prepared();
+      FileSetStepProgress progress = state == null ? FileSetStepProgress.NONE : state.preparationProgress();
       if (progress.hasVersionAndState(staged.number(), FileSetStepProgress.State.REFUSED)) {
         return createStateChangeEntry(
             staged, State.DROPPED, member.name() + ": " + progress.reason());
@@ -124,7 +124,7 @@ final class FileSetRolloutPlanner {
     int done = 0;
     for (ClusterLink.Member member : reloadOrder) {
       FileSetMemberState state = states.apply(member, set);
-      FileSetStepProgress progress = state == null ? FileSetStepProgress.NONE : state.reloaded();
+      FileSetStepProgress progress = state == null ? FileSetStepProgress.NONE : state.reloadProgress();
       if (progress.hasVersionAndState(live.number(), FileSetStepProgress.State.REFUSED)) {
         return createStateChangeEntry(live, State.BACK, member.name() + ": " + progress.reason());
       }
@@ -135,7 +135,7 @@ final class FileSetRolloutPlanner {
         // version no longer stops the rollout once members have begun to install it.
         if (state != null
                 && state
-                    .prepared()
+                    .preparationProgress()
                     .hasVersionAndState(live.number(), FileSetStepProgress.State.REFUSED)
             || hasElapsed(sinceNanos, nowNanos, timings.prepareTimeout())) {
           continue;

@@ -47,7 +47,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
                 set.check(),
                 set.reload(),
                 set.auto(),
-                selectionPatternsToHash(set),
+                fileFilterPatternsForHashing(set),
                 set.settle(),
                 set.keep())
             .map(value -> value.toString().hashCode())
@@ -60,7 +60,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
    * {@code only}, the patterns stay in their configured order, so that the hash equals that of
    * release 1.0.0. Otherwise they are sorted, because their order has no effect.
    */
-  private static List<?> selectionPatternsToHash(FileSet set) {
+  private static List<?> fileFilterPatternsForHashing(FileSet set) {
     return set.only().isEmpty()
         ? set.exclude()
         : List.of(new TreeSet<>(set.exclude()), new TreeSet<>(set.only()));
@@ -98,7 +98,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
   }
 
   /** Returns the hash of the settings {@code exclude} and {@code only}. */
-  int selectionHash() {
+  int fileFilterHash() {
     return settingHashes.get(KEYS.indexOf(SELECTION_KEY));
   }
 

@@ -64,12 +64,12 @@ final class FileSetStateFile {
    * Returns the last version that contains this member's edits and whose rollout is not yet known
    * to have succeeded, or 0 if there is none.
    */
-  long unfinishedRolloutVersionWithLocalEdits() {
+  long ownVersionAwaitingSuccessfulRollout() {
     return readLong(UNPROVEN);
   }
 
-  void saveUnfinishedRolloutVersionWithLocalEdits(long version) throws IOException {
-    if (version != unfinishedRolloutVersionWithLocalEdits()) {
+  void saveOwnVersionAwaitingSuccessfulRollout(long version) throws IOException {
+    if (version != ownVersionAwaitingSuccessfulRollout()) {
       Properties next = copyProperties();
       next.setProperty(UNPROVEN, Long.toString(version));
       write(next);

@@ -14,13 +14,13 @@ import org.jspecify.annotations.Nullable;
  * rollout state, so a duplicate log entry has no effect.
  *
  * @param all the retained versions, oldest first
- * @param keep the retention limit; it applies separately to successfully rolled-out versions and to
+ * @param retentionLimit the retention limit; it applies separately to successfully rolled-out versions and to
  *     all other versions
- * @param dryRun whether the newest version is only checked and never installed
+ * @param newestIsDryRun whether the newest version is only checked and never installed
  */
-record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun) {
+record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boolean newestIsDryRun) {
   static final FileSetVersionHistory NONE =
-      new FileSetVersionHistory(List.of(), 1, /* dryRun= */ false);
+      new FileSetVersionHistory(List.of(), 1, /* newestIsDryRun= */ false);
 
   FileSetVersionHistory {
     all = List.copyOf(all);
@@ -72,8 +72,8 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
   }
 
   /** Returns the outcome that applying a log entry would have, without applying it. */
-  Outcome validate(FileSetLogEntry step) {
-    if (step instanceof FileSetLogEntry.StageVersion stage) {
+  Outcome predictOutcomeOfApplying(FileSetLogEntry entry) {
+    if (entry instanceof FileSetLogEntry.StageVersion stage) {
       FileSetVersion next = firstVersionAfter(stage.precedingVersion());
       if (next != null) {
         return isSameProposal(next, stage) ? Outcome.DUPLICATE : Outcome.CONFLICT;
@@ -82,7 +82,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
           ? Outcome.APPLIED
           : Outcome.CONFLICT;
     }
-    FileSetLogEntry.ChangeState move = (FileSetLogEntry.ChangeState) step;
+    FileSetLogEntry.ChangeState move = (FileSetLogEntry.ChangeState) entry;
     FileSetVersion version = find(move.version());
     if (version == null) {
       return Outcome.CONFLICT;
@@ -92,7 +92,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
     }
     boolean allowed =
         switch (move.to()) {
-          case LIVE -> version.state() == State.STAGED && !dryRun;
+          case LIVE -> version.state() == State.STAGED && !newestIsDryRun;
           case DROPPED -> version.state() == State.STAGED;
           case PROVEN, BACK -> version.state() == State.LIVE;
           case STAGED -> false;
@@ -108,7 +108,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
   }
 
   /**
-   * Returns the history after applying a log entry that {@link #validate} has accepted.
+   * Returns the history after applying a log entry that {@link #predictOutcomeOfApplying} has accepted.
    *
    * @param index the entry's log index, which becomes the number of a new version
    * @param atMs the time at which the entry was proposed
@@ -131,7 +131,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
     }
     FileSetLogEntry.ChangeState move = (FileSetLogEntry.ChangeState) step;
     next.replaceAll(each -> each.number() == move.version() ? withNewState(each, move) : each);
-    return new FileSetVersionHistory(next, keep, dryRun).withoutOldestVersions();
+    return new FileSetVersionHistory(next, retentionLimit, newestIsDryRun).withoutOldestVersions();
   }
 
   private static FileSetVersion withNewState(
@@ -157,8 +157,8 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
     for (boolean proven : new boolean[] {true, false}) {
       List<FileSetVersion> some =
           all.stream().filter(each -> (each.state() == State.PROVEN) == proven).toList();
-      retained.removeAll(some.subList(0, Math.max(0, some.size() - keep)));
+      retained.removeAll(some.subList(0, Math.max(0, some.size() - retentionLimit)));
     }
-    return retained.size() == all.size() ? this : new FileSetVersionHistory(retained, keep, dryRun);
+    return retained.size() == all.size() ? this : new FileSetVersionHistory(retained, retentionLimit, newestIsDryRun);
   }
 }

@@ -67,7 +67,7 @@ final class FileSetVersionInstaller {
   }
 
   /** Returns the progress of the newest version that this member had to stage and check. */
-  FileSetStepProgress prepareProgress() {
+  FileSetStepProgress preparationProgress() {
     return installer.preparationProgress();
   }
 
@@ -127,9 +127,9 @@ final class FileSetVersionInstaller {
       installer.discardStagedVersionsExcept(number);
       ownVersions.handleRolloutOutcomes();
       FileSetVersion own =
-          context.table().historyOf(name).find(stateFile.unfinishedRolloutVersionWithLocalEdits());
+          context.table().historyOf(name).find(stateFile.ownVersionAwaitingSuccessfulRollout());
       if (own != null && own.state() == State.PROVEN) {
-        stateFile.saveUnfinishedRolloutVersionWithLocalEdits(0);
+        stateFile.saveOwnVersionAwaitingSuccessfulRollout(0);
       }
       FileSetStepProgress reloaded = reloadState.progress();
       if (reloaded.version() != number && reloaded.version() != tree.liveVersion()) {
@@ -183,7 +183,7 @@ final class FileSetVersionInstaller {
 
   private boolean hasPendingWorkForVersion(FileSetVersion wanted) {
     return wanted.state() == State.STAGED
-        ? !prepareProgress().hasVersionAndState(wanted.number(), FileSetStepProgress.State.READY)
+        ? !preparationProgress().hasVersionAndState(wanted.number(), FileSetStepProgress.State.READY)
         : wanted.number() != tree.liveVersion() || reloadState.isReloadDue(wanted);
   }
 
@@ -212,8 +212,8 @@ final class FileSetVersionInstaller {
    * Returns the manifest hash of a version that is or was installed on this member, or null if it
    * is unknown.
    */
-  @Nullable Hash manifestOf(long version) {
-    return installer.manifestOf(version);
+  @Nullable Hash manifestHashOf(long version) {
+    return installer.manifestHashOf(version);
   }
 
   /**
@@ -227,7 +227,7 @@ final class FileSetVersionInstaller {
     List<FileSetVersion> all = new ArrayList<>(context.table().historyOf(name).all());
     Collections.reverse(all);
     for (FileSetVersion each : all) {
-      if (each.state() == State.PROVEN && contents.isComplete(each.manifest())) {
+      if (each.state() == State.PROVEN && contents.hasManifestAndAllItsBlobs(each.manifest())) {
         installer.discardStagedVersionsExcept(0);
         installer.prepare(each);
         proposals.withdrawProposalsFromLiveDirectory();

@@ -87,7 +87,7 @@ final class FileSetVersionPreparer {
     reportProgress(number, 0);
     try {
       if (version.state() == State.STAGED
-          && proposals.isWithdrawn(context.table().historyOf(name), version)) {
+          && proposals.wasCreatedByWithdrawnProposal(context.table().historyOf(name), version)) {
         throw new RefusedException(
             RefusedException.RefusalReason.CONFLICT,
             "ssyncdctl files restore --last-known cancelled this version before it was"
@@ -127,7 +127,7 @@ final class FileSetVersionPreparer {
         .fetchBlobs(
             name,
             hash,
-            named.contents(),
+            named.contentHashes(),
             version.author(),
             left -> reportProgress(version.number(), total - left));
     return named.manifest();
@@ -168,10 +168,10 @@ final class FileSetVersionPreparer {
     }
   }
 
-  /** Deletes the staged version unless its number is {@code wanted}. */
-  void discardStagedVersionOtherThan(long wanted) throws IOException {
+  /** Deletes the staged version unless its number is {@code versionToKeep}. */
+  void discardStagedVersionOtherThan(long versionToKeep) throws IOException {
     long last = progress.version();
-    if (last != 0 && last != wanted) {
+    if (last != 0 && last != versionToKeep) {
       if (last != tree.liveVersion()) {
         tree.discardStagedVersion(last);
       }

@@ -94,7 +94,7 @@ final class FileSetVersionSwitcher {
     }
     long base = tree.resumeInterruptedInstall();
     FileSetVersionHistory versions = context.table().historyOf(name);
-    FileSetVersion own = ownVersions.findVersionPublishedOnTopOf(versions, base);
+    FileSetVersion own = ownVersions.findOwnVersionBasedOn(versions, base);
     // Decide whether all existing files must be backed up as conflict copies, because local edits
     // cannot be identified. Edits are normally found by comparing the directory with the version
     // that this member last published. That is unreliable if the cluster has pruned that version
@@ -121,16 +121,16 @@ final class FileSetVersionSwitcher {
     Manifest manifest = contents.load(next.manifest()).manifest();
     boolean preserveBase =
         hasEditsFromIncompleteRollout(versions, base)
-            || wouldRollbackReplaceUserRewrittenFile(versions.find(base), manifest);
+            || wouldRollbackReplaceFileResavedByUser(versions.find(base), manifest);
     boolean duplicate =
         next.state() != State.PROVEN
             && !madeFromLiveDirectory
-            && hasDuplicateEdit(base, manifest, DuplicateEdits::isIncomingChangeAlreadyMadeLocally);
+            && wasIncomingChangeAlsoMadeLocally(base, manifest, DuplicateEdits::isIncomingChangeAlreadyMadeLocally);
     if (duplicate && !preserveBase) {
       // The new version contains a change that a user has also made locally. If the version is
       // rolled back, the user's edit must be backed up. Save the version's number before changing
       // any file, so that a crash during the installation cannot lose this information.
-      stateFile.saveUnfinishedRolloutVersionWithLocalEdits(next.number());
+      stateFile.saveOwnVersionAwaitingSuccessfulRollout(next.number());
     }
     stateFile.saveManifestHashBeforeInstall(base, next.number(), next.manifest());
     boolean savedConflictCopies = false;
@@ -151,7 +151,7 @@ final class FileSetVersionSwitcher {
       importedVersion =
           proposals.isProposedFromOtherDirectoryOrOldVersion(versions, next) ? next.number() : 0;
     }
-    stateFile.saveUnfinishedRolloutVersionWithLocalEdits(
+    stateFile.saveOwnVersionAwaitingSuccessfulRollout(
         duplicate || hasLocalEditsAndIsNotRolledOut(next) ? next.number() : 0);
     proposals.clear();
     contents.pin(name, "held", next.manifest());
@@ -178,7 +178,7 @@ final class FileSetVersionSwitcher {
     FileSetVersion installed = versions.find(installedVersion);
     if (installed == null
         ? installedVersion != 0
-            && stateFile.unfinishedRolloutVersionWithLocalEdits() == installedVersion
+            && stateFile.ownVersionAwaitingSuccessfulRollout() == installedVersion
         : hasLocalEditsAndIsNotRolledOut(installed)) {
       return true;
     }
@@ -195,15 +195,15 @@ final class FileSetVersionSwitcher {
 
   private boolean hasLocalEditsAndIsNotRolledOut(FileSetVersion version) {
     return version.state() != State.PROVEN
-        && (stateFile.unfinishedRolloutVersionWithLocalEdits() == version.number()
+        && (stateFile.ownVersionAwaitingSuccessfulRollout() == version.number()
             || (version.author().equals(context.self()) && version.number() != importedVersion));
   }
 
-  private boolean wouldRollbackReplaceUserRewrittenFile(
+  private boolean wouldRollbackReplaceFileResavedByUser(
       @Nullable FileSetVersion installed, Manifest next) throws IOException {
     return installed != null
         && installed.state() == State.BACK
-        && hasDuplicateEdit(
+        && wasIncomingChangeAlsoMadeLocally(
             installed.number(), next, DuplicateEdits::wouldReplaceFileRewrittenWithSameContent);
   }
 
@@ -212,21 +212,21 @@ final class FileSetVersionSwitcher {
    * base} to version {@code next}. {@code detector} performs the comparison. Also returns true if
    * the comparison fails, because a false positive only causes an unnecessary backup.
    */
-  private boolean hasDuplicateEdit(
-      long base, Manifest next, DuplicateEdits.DuplicateEditDetector detector) throws IOException {
-    Hash baseManifestHash = base == 0 ? null : manifestOf(base);
+  private boolean wasIncomingChangeAlsoMadeLocally(
+      long baseVersion, Manifest next, DuplicateEdits.DuplicateEditDetector detector) throws IOException {
+    Hash baseManifestHash = baseVersion == 0 ? null : manifestHashOf(baseVersion);
     if (baseManifestHash == null) {
-      return base != 0;
+      return baseVersion != 0;
     }
     try {
       return detector.hasDuplicate(
           context.blobFetcher().fetchManifest(name, baseManifestHash, "").manifest(),
-          tree.readCurrentManifest(),
+          tree.readManifestOfLiveDirectory(),
           next);
     } catch (InterruptedIOException e) {
       throw e;
     } catch (IOException | RefusedException e) {
-      log.debug("File set {}: cannot compare the directory with version {}.", name, base, e);
+      log.debug("File set {}: cannot compare the directory with version {}.", name, baseVersion, e);
       return true;
     }
   }
@@ -235,7 +235,7 @@ final class FileSetVersionSwitcher {
    * Returns the manifest hash of a version that is or was installed on this member, or null if it
    * is unknown.
    */
-  @Nullable Hash manifestOf(long version) {
+  @Nullable Hash manifestHashOf(long version) {
     FileSetVersion known = context.table().historyOf(name).find(version);
     return known == null ? stateFile.manifestHashOf(version) : known.manifest();
   }

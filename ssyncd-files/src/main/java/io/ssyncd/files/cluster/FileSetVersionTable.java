@@ -76,7 +76,7 @@ final class FileSetVersionTable implements StateMachine {
       return Outcome.MALFORMED;
     }
     FileSetVersionHistory before = historyOf(step.fileSetName());
-    Outcome outcome = before.validate(step);
+    Outcome outcome = before.predictOutcomeOfApplying(step);
     if (outcome == Outcome.APPLIED) {
       if (!sets.containsKey(step.fileSetName()) && sets.size() >= MAX_SETS) {
         return Outcome.CONFLICT;
@@ -109,8 +109,8 @@ final class FileSetVersionTable implements StateMachine {
     out.writeByte(now.size());
     for (SortedMap.Entry<String, FileSetVersionHistory> set : now.entrySet()) {
       out.writeUTF(set.getKey());
-      out.writeByte(set.getValue().keep());
-      out.writeBoolean(set.getValue().dryRun());
+      out.writeByte(set.getValue().retentionLimit());
+      out.writeBoolean(set.getValue().newestIsDryRun());
       out.writeByte(set.getValue().all().size());
       for (FileSetVersion version : set.getValue().all()) {
         out.writeLong(version.number());

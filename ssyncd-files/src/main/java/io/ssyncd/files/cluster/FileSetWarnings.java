@@ -76,7 +76,7 @@ final class FileSetWarnings {
 
   private static List<Warning> conflictCopyWarnings(
       String set, String member, ConflictCopyReport report) {
-    List<String> lines = new ArrayList<>(report.newest());
+    List<String> lines = new ArrayList<>(report.newestCopyDescriptions());
     if (report.count() > lines.size()) {
       lines.add(
           (report.count() - lines.size())
@@ -136,16 +136,16 @@ final class FileSetWarnings {
       if (current != null && state.liveVersion() == current.number()) {
         copies.add(member.name());
         if (state
-            .reloaded()
+            .reloadProgress()
             .hasVersionAndState(current.number(), FileSetStepProgress.State.REFUSED)) {
           addLagWarning(
               member,
               " has the current version, but its service failed to reload: "
-                  + state.reloaded().reason());
+                  + state.reloadProgress().reason());
         }
-      } else if (current != null && state.isBlocked()) {
+      } else if (current != null && state.isBlockedFromApplyingVersions()) {
         addLagWarning(member, " does not have the current version: " + state.problem());
-      } else if (state.liveVersion() != 0 && state.isBlocked()) {
+      } else if (state.liveVersion() != 0 && state.isBlockedFromApplyingVersions()) {
         addLagWarning(member, ": " + state.problem());
       }
     }

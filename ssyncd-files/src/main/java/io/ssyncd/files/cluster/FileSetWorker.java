@@ -127,7 +127,7 @@ final class FileSetWorker implements AutoCloseable {
   FileSetVersion restoreLastStoredVersion() throws IOException, RefusedException {
     FileSetVersion written = installer.restoreLastStoredVersion();
     scan(ScanDepth.CHANGED_FILES);
-    compareWithLiveVersion();
+    compareDirectoryWithInstalledVersion();
     if (matchesLiveVersion && digest != null) {
       edits.publishEditsIfDueOrUpdateWarning(matchesLiveVersion, digest);
     }
@@ -239,7 +239,7 @@ final class FileSetWorker implements AutoCloseable {
     if (installedManifestHash != null) {
       context.contents().pin(name, "held", installedManifestHash);
     }
-    copies.reloadCopies();
+    copies.reloadConflictCopyListFromDisk();
     state = initialState();
   }
 
@@ -277,7 +277,7 @@ final class FileSetWorker implements AutoCloseable {
           scan(ScanDepth.CHANGED_FILES);
         }
         if (!compared) {
-          compareWithLiveVersion();
+          compareDirectoryWithInstalledVersion();
         }
         if (digest != null
             && compared
@@ -287,7 +287,7 @@ final class FileSetWorker implements AutoCloseable {
         }
         publishing.advancePendingPublishRequests();
         updateState();
-        selectionGuard.recordMatchingMembers();
+        selectionGuard.saveMembersWithSameFileFilters();
         Duration maxPause =
             compared ? context.timings().pollInterval() : context.timings().retryDelay();
         pauseMs = Math.min(tree.millisUntilScanDue(), maxPause.toMillis());
@@ -385,13 +385,13 @@ final class FileSetWorker implements AutoCloseable {
    * needs that version's manifest. After a restart, the manifest may be unavailable at first, and
    * the comparison is then postponed.
    */
-  private void compareWithLiveVersion() {
-    Hash manifestHash = scannedVersion == 0 ? null : installer.manifestOf(scannedVersion);
+  private void compareDirectoryWithInstalledVersion() {
+    Hash manifestHash = scannedVersion == 0 ? null : installer.manifestHashOf(scannedVersion);
     compared = scannedVersion == 0;
     if (digest != null && manifestHash != null) {
       try {
         matchesLiveVersion =
-            context.blobFetcher().fetchManifest(name, manifestHash, "").digest().equals(digest);
+            context.blobFetcher().fetchManifest(name, manifestHash, "").digestIgnoringTimes().equals(digest);
         compared = true;
       } catch (IOException e) {
         log.debug(
@@ -435,7 +435,7 @@ final class FileSetWorker implements AutoCloseable {
         digest,
         lastFullScanManifest,
         readMs,
-        installer.prepareProgress(),
+        installer.preparationProgress(),
         installer.reloadProgress(),
         settingsDigest,
         FileSetLogEntry.truncate(text.isEmpty() ? edits.describeUnpublishedEdits() : text),

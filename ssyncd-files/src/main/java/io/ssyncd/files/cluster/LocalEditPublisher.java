@@ -55,9 +55,9 @@ final class LocalEditPublisher {
    * Publishes the local edits if that is due, or updates the warning about them.
    *
    * @param matchesLiveVersion whether the directory matches the installed version
-   * @param digest the directory's current digest
+   * @param directoryDigest the directory's current digest
    */
-  void publishEditsIfDueOrUpdateWarning(boolean matchesLiveVersion, Hash digest) {
+  void publishEditsIfDueOrUpdateWarning(boolean matchesLiveVersion, Hash directoryDigest) {
     FileSetVersionHistory now = context.table().historyOf(tree.fileSetConfig().name());
     if (matchesLiveVersion || now.current() == null || tree.liveVersion() != now.currentNumber()) {
       problem = "";
@@ -67,7 +67,7 @@ final class LocalEditPublisher {
       problem = FileSetMemberState.UNPUBLISHED_PREFIX;
     } else if (!publishInProgress
         && now.inProgress() == null
-        && !digest.equals(refusedDigest)
+        && !directoryDigest.equals(refusedDigest)
         && System.nanoTime() - retryAtNanos >= 0) {
       publishInProgress = true;
       // Forget which directory contents were last refused, because this attempt replaces the
@@ -75,7 +75,7 @@ final class LocalEditPublisher {
       // be neither published nor reported in a warning.
       refusedDigest = null;
       CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
-      var unused = done.whenComplete((version, error) -> onPublishFinished(digest, version, error));
+      var unused = done.whenComplete((version, error) -> onPublishFinished(directoryDigest, version, error));
       publishing.publishEditsFromLastScan(done);
     }
   }

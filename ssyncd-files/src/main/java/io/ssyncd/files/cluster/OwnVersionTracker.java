@@ -70,7 +70,7 @@ final class OwnVersionTracker {
    * Returns the version that this member published while {@code installedVersion} was installed,
    * provided that the published version went live and was not rolled back. Returns null otherwise.
    */
-  @Nullable FileSetVersion findVersionPublishedOnTopOf(
+  @Nullable FileSetVersion findOwnVersionBasedOn(
       FileSetVersionHistory versions, long installedVersion) {
     for (Proposal each : stateFile.proposals()) {
       FileSetVersion version = findVersionCreatedByProposal(versions, each);
@@ -124,7 +124,7 @@ final class OwnVersionTracker {
       return live != proposal.installedVersion() || versions.find(live) != null;
     }
     if (version.state() == State.BACK && live != version.number()) {
-      FileSetVersion repair = findVersionPublishedOnTopOf(versions, version.number());
+      FileSetVersion repair = findOwnVersionBasedOn(versions, version.number());
       if (repair
           // This member could not roll back the failed version, and instead published a corrected
           // version based on it. No local edit was undone, so no backup (conflict copy) is needed.

@@ -62,7 +62,7 @@ final class RecentVersionProposals {
    * Returns whether the version was created by a withdrawn proposal, which means that the proposed
    * edits have since been undone on this member.
    */
-  boolean isWithdrawn(FileSetVersionHistory versions, FileSetVersion version) {
+  boolean wasCreatedByWithdrawnProposal(FileSetVersionHistory versions, FileSetVersion version) {
     return withdrawn.stream().anyMatch(each -> wasCreatedByProposal(versions, version, each));
   }
 

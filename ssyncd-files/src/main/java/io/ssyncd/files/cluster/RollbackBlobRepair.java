@@ -65,11 +65,11 @@ final class RollbackBlobRepair {
         contents
             .blobs()
             .markForVerification(
-                contents.load(installedManifestHash).contents().stream()
+                contents.load(installedManifestHash).contentHashes().stream()
                     .filter(needsVerification)
                     .toList());
       }
-      if (!contents.isComplete(installedManifestHash)) {
+      if (!contents.hasManifestAndAllItsBlobs(installedManifestHash)) {
         log.debug(
             "File set {}: rebuilding the rollback copy of the installed version from the files in"
                 + " the directory.",

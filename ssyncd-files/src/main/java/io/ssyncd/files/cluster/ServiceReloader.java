@@ -113,7 +113,7 @@ final class ServiceReloader {
       if (earlierAttemptFailed
           || current.state() != State.PROVEN
           || Thread.currentThread().isInterrupted()
-          || contents.load(current.manifest()).digest().equals(liveDirectoryDigestOrNull())) {
+          || contents.load(current.manifest()).digestIgnoringTimes().equals(liveDirectoryDigestOrNull())) {
         throw e;
       }
       moveEditsToConflictCopiesAndReload(current, Cause.RELOAD_FAILED, e);
@@ -123,7 +123,7 @@ final class ServiceReloader {
 
   private @Nullable Hash liveDirectoryDigestOrNull() throws IOException {
     try {
-      return ManifestCodec.digestIgnoringTimes(tree.readCurrentManifest());
+      return ManifestCodec.digestIgnoringTimes(tree.readManifestOfLiveDirectory());
     } catch (RefusedException e) {
       // The directory has no digest, because it contains a file that is not allowed in a version.
       return null;

@@ -70,7 +70,7 @@ final class VersionInstaller {
     preparation.prepare(
         version,
         next ->
-            rollbackCopy.verifyAndRepair(liveManifest(), hash -> !next.contents().contains(hash)));
+            rollbackCopy.verifyAndRepair(installedManifestHash(), hash -> !next.contentHashes().contains(hash)));
   }
 
   /** Discards the staged version unless it has the given number. 0 discards any version. */
@@ -120,7 +120,7 @@ final class VersionInstaller {
    * manifest is missing from the blob store. Testing for the manifest is cheap.
    */
   void repairRollbackCopyIfManifestMissing() {
-    rollbackCopy.repairIfManifestMissing(liveManifest());
+    rollbackCopy.repairIfManifestMissing(installedManifestHash());
   }
 
   /**
@@ -128,7 +128,7 @@ final class VersionInstaller {
    * are rebuilt from the live directory.
    */
   void verifyRollbackCopy() {
-    rollbackCopy.verifyAndRepair(liveManifest(), hash -> true);
+    rollbackCopy.verifyAndRepair(installedManifestHash(), hash -> true);
   }
 
   /**
@@ -143,12 +143,12 @@ final class VersionInstaller {
    * Returns the manifest hash of a version that is or was installed on this member, or null if it
    * is unknown.
    */
-  @Nullable Hash manifestOf(long version) {
-    return versionSwitch.manifestOf(version);
+  @Nullable Hash manifestHashOf(long version) {
+    return versionSwitch.manifestHashOf(version);
   }
 
-  private @Nullable Hash liveManifest() {
+  private @Nullable Hash installedManifestHash() {
     long live = tree.liveVersion();
-    return live == 0 ? null : manifestOf(live);
+    return live == 0 ? null : manifestHashOf(live);
   }
 }

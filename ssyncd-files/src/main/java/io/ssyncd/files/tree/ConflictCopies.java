@@ -130,7 +130,7 @@ final class ConflictCopies {
     Set<String> paths = new HashSet<>();
     for (DisplacedEdit each : records.listRecords()) {
       TreeEntry entry = version.get(each.path());
-      Path copy = root.resolve(each.copy());
+      Path copy = root.resolve(each.conflictCopyPath());
       if (entry != null && existsInCopiesDirectory(copy) && hasSameContentAsEntry(copy, entry)) {
         paths.add(each.path());
       }
@@ -213,7 +213,7 @@ final class ConflictCopies {
     for (DisplacedEdit each : records.listRecords()) {
       TreeEntry entry = entries.get(each.path());
       if (!each.hasCopy()
-          && version >= each.base()
+          && version >= each.previousVersion()
           && each.undoneOwnerAndMode().equals(UndoneChanges.describeOwnerAndMode(entry))) {
         // This index entry reports a local deletion, owner change or mode change that an
         // installation reverted. The rolled-out version now contains that change. Remove the index
@@ -225,8 +225,8 @@ final class ConflictCopies {
           complete = false;
         }
       }
-      Path copy = root.resolve(each.copy());
-      if (entry == null || version < each.base() || !existsInCopiesDirectory(copy)) {
+      Path copy = root.resolve(each.conflictCopyPath());
+      if (entry == null || version < each.previousVersion() || !existsInCopiesDirectory(copy)) {
         continue;
       }
       if (FileStat.of(copy).fileType() == FileStat.FILE && NativeFiles.isBeingWritten(copy)) {
@@ -242,7 +242,7 @@ final class ConflictCopies {
           "Deleting the conflict copy of {}, because version {} now contains the same edit.",
           each.path(),
           version);
-      deleteWithEmptyParents(root.resolve(each.copy()));
+      deleteWithEmptyParents(root.resolve(each.conflictCopyPath()));
     }
     return complete;
   }
@@ -287,7 +287,7 @@ final class ConflictCopies {
     long bytes =
         copies.stream()
             .filter(DisplacedEdit::hasCopy)
-            .mapToLong(each -> root.resolve(each.copy()).toFile().length())
+            .mapToLong(each -> root.resolve(each.conflictCopyPath()).toFile().length())
             .sum();
     if (copies.size() >= MAX_COPIES || bytes >= MAX_BYTES) {
       throw new RefusedException(
@@ -330,7 +330,7 @@ final class ConflictCopies {
    */
   void prune(int maxDirectories) throws IOException {
     Set<Long> reported = new HashSet<>();
-    records.listRecords().forEach(each -> reported.add(each.version()));
+    records.listRecords().forEach(each -> reported.add(each.overwritingVersion()));
     List<Path> found =
         listVersionDirectories().stream()
             .filter(each -> !reported.contains(parseVersion(each)))

@@ -61,7 +61,7 @@ final class ConflictCopyIndex {
   }
 
   private static String deduplicationKey(DisplacedEdit record) {
-    return record.hasCopy() ? record.copy() : record.path() + '\0' + record.undoneOwnerAndMode();
+    return record.hasCopy() ? record.conflictCopyPath() : record.path() + '\0' + record.undoneOwnerAndMode();
   }
 
   /** Removes records durably. The list is unchanged if the write fails. */
@@ -92,10 +92,10 @@ final class ConflictCopyIndex {
       out.writeInt(records.size());
       for (DisplacedEdit record : records) {
         out.writeUTF(record.path());
-        out.writeUTF(record.copy());
+        out.writeUTF(record.conflictCopyPath());
         out.writeUTF(record.cause().name());
-        out.writeLong(record.base());
-        out.writeLong(record.version());
+        out.writeLong(record.previousVersion());
+        out.writeLong(record.overwritingVersion());
         out.writeUTF(record.undoneOwnerAndMode());
       }
     }

@@ -61,7 +61,7 @@ public final class DiskBlobStore implements BlobStore {
   }
 
   @Override
-  public void throttleWhile(BooleanSupplier traffic) {
+  public void setThrottlingCondition(BooleanSupplier traffic) {
     throttle.setActivityDetector(traffic);
   }
 

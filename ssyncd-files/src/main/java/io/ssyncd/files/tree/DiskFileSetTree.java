@@ -144,7 +144,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public Manifest readCurrentManifest() throws IOException, RefusedException {
+  public Manifest readManifestOfLiveDirectory() throws IOException, RefusedException {
     return capturePublishableTree().manifest();
   }
 
@@ -190,7 +190,7 @@ public final class DiskFileSetTree implements LocalTree {
   @Override
   public Manifest prepareForPublishing(Manifest before, boolean force)
       throws IOException, RefusedException {
-    PublishableTree collected = storeAndCheckLiveDirectory(capturePublishableTree(), before, force);
+    PublishableTree collected = storeScannedFilesAndRunChecks(capturePublishableTree(), before, force);
     omitted = collected.pathsLeftUnpublished();
     return collected.manifest();
   }
@@ -199,8 +199,8 @@ public final class DiskFileSetTree implements LocalTree {
   public Manifest prepareLastScanForPublishing(Manifest before)
       throws IOException, RefusedException {
     PublishableTree last = treeBuilder.lastScanIfCurrent(liveVersion());
-    return storeAndCheckLiveDirectory(
-            last == null ? capturePublishableTree() : last, before, /* force= */ false)
+    return storeScannedFilesAndRunChecks(
+            last == null ? capturePublishableTree() : last, before, /* allowMassDeletion= */ false)
         .manifest();
   }
 
@@ -212,11 +212,11 @@ public final class DiskFileSetTree implements LocalTree {
     return watch.mayHaveChanged() ? null : lastScan;
   }
 
-  private PublishableTree storeAndCheckLiveDirectory(
-      PublishableTree scannedTree, Manifest previousVersion, boolean force)
+  private PublishableTree storeScannedFilesAndRunChecks(
+      PublishableTree scannedTree, Manifest previousVersion, boolean allowMassDeletion)
       throws IOException, RefusedException {
     conflictCopies.requireCopyCountAndSizeBelowLimits();
-    if (!force) {
+    if (!allowMassDeletion) {
       FileContentCollector.rejectMassDeletion(
           excludes.keepPathsMatchingIncludePatterns(previousVersion), scannedTree.manifest());
     }
@@ -412,8 +412,8 @@ public final class DiskFileSetTree implements LocalTree {
     }
   }
 
-  private boolean differsFromInstalledVersion(Manifest now) throws IOException {
-    return !ManifestCodec.digestIgnoringTimes(now)
+  private boolean differsFromInstalledVersion(Manifest directoryManifest) throws IOException {
+    return !ManifestCodec.digestIgnoringTimes(directoryManifest)
         .equals(
             ManifestCodec.digestIgnoringTimes(
                 excludes.keepPathsMatchingIncludePatterns(
@@ -444,7 +444,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public boolean deleteConflictCopiesContainedIn(long version, Manifest proven) throws IOException {
+  public boolean deleteConflictCopiesMatchingVersion(long version, Manifest proven) throws IOException {
     // Delete nothing while the installation of a version is unfinished, because a conflict copy may
     // then still be a hard link to the live file.
     return !markers.isVersionInstallInProgress()

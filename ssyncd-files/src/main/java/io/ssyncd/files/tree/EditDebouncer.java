@@ -153,17 +153,17 @@ final class EditDebouncer {
    * <p>The wait has a fixed limit that does not depend on the {@code settle} setting. Otherwise a
    * reload could exceed the leader's timeout, and the leader would roll the version back.
    */
-  boolean hasReloadOrManualPublishWaitedEnoughFor(String path) {
+  boolean canReloadOrManualPublishStopWaitingFor(String path) {
     return canPublishWithoutWaitingFor(path)
         || (holding && nanoClock.getAsLong() - holdStartNanos >= MIN_HOLD_LIMIT.toNanos());
   }
 
   /** Returns the paths that a scan leaves unpublished because they have just changed. */
-  Set<String> findPathsStillChanging(FileSetScanResult found, Manifest base) {
-    Set<String> changing = recentlyDeletedPaths(found, base);
+  Set<String> findPathsStillChanging(FileSetScanResult scanResult, Manifest base) {
+    Set<String> changing = recentlyDeletedPaths(scanResult, base);
     if (continuouslyChanging || !unstablePaths.isEmpty()) {
       Set<String> published = base.byPath().keySet();
-      for (TreeEntry entry : found.entries.values()) {
+      for (TreeEntry entry : scanResult.entries.values()) {
         String path = entry.path();
         // A directory counts as changing only if it is new. In an already published directory, each
         // file is tracked on its own.
@@ -171,7 +171,7 @@ final class EditDebouncer {
             entry.type() == Type.DIRECTORY
                 ? lastChangeNanos.containsKey(path) && !published.contains(path)
                 : lastChangeNanos.containsKey(path)
-                    || found.hasChangedDuringOrShortlyBeforeScan(path, settle);
+                    || scanResult.hasChangedDuringOrShortlyBeforeScan(path, settle);
         if (changed && canPublishWithoutWaitingFor(path)) {
           changing.add(path);
         }
@@ -184,12 +184,12 @@ final class EditDebouncer {
    * Returns the published paths that were deleted so recently that a program may be about to create
    * them again. Their deletion must not be published yet.
    */
-  Set<String> recentlyDeletedPaths(FileSetScanResult found, Manifest base) {
+  Set<String> recentlyDeletedPaths(FileSetScanResult scanResult, Manifest base) {
     Set<String> deleted = new HashSet<>();
     if (continuouslyChanging || !unstablePaths.isEmpty()) {
       for (TreeEntry entry : base.entries()) {
         String path = entry.path();
-        if (!found.entries.containsKey(path)
+        if (!scanResult.entries.containsKey(path)
             && canPublishWithoutWaitingFor(path)
             && (eventsLost || PublishableTree.isAtOrBelow(lastChangeNanos.keySet(), path))) {
           deleted.add(path);
@@ -203,7 +203,7 @@ final class EditDebouncer {
    * Sets the paths that count as continuously changing: those that the last scan left unpublished
    * because they were open or had just changed.
    */
-  void setUnstablePaths(Set<String> paths) {
+  void setContinuouslyChangingPaths(Set<String> paths) {
     unstablePaths = Set.copyOf(paths);
   }
 }

@@ -51,24 +51,24 @@ final class FileOwnerResolver {
       PosixFileAttributeView view = Files.getFileAttributeView(probe, PosixFileAttributeView.class);
       for (Map.Entry<String, UserPrincipal> each : users.entrySet()) {
         view.setOwner(each.getValue());
-        requireOwnerReadsBackWithSameName(each.getKey(), view.getOwner());
+        requireResolvedOwnerHasExpectedName(each.getKey(), view.getOwner());
       }
       for (Map.Entry<String, GroupPrincipal> each : groups.entrySet()) {
         view.setGroup(each.getValue());
-        requireOwnerReadsBackWithSameName(each.getKey(), view.readAttributes().group());
+        requireResolvedOwnerHasExpectedName(each.getKey(), view.readAttributes().group());
       }
     } finally {
       Files.delete(probe);
     }
   }
 
-  private static void requireOwnerReadsBackWithSameName(String name, UserPrincipal resolved)
+  private static void requireResolvedOwnerHasExpectedName(String expectedName, UserPrincipal resolved)
       throws RefusedException {
-    if (!name.equals(resolved.getName())) {
+    if (!expectedName.equals(resolved.getName())) {
       throw new RefusedException(
           RefusalReason.OWNER,
           "the numeric ID "
-              + name
+              + expectedName
               + " belongs to "
               + resolved.getName()
               + " on this member. Give the files an owner and a group whose names exist on all"

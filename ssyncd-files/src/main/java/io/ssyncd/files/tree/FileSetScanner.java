@@ -186,28 +186,28 @@ final class FileSetScanner {
   }
 
   private void scanEntryOrRecordError(
-      SecureDirectoryStream<Path> in, Path file, String path, FileSetScanResult found)
+      SecureDirectoryStream<Path> parentDirectory, Path file, String path, FileSetScanResult scanResult)
       throws IOException {
     try {
       TreeRules.checkPath(path);
-      scanEntry(in, file, path, found);
+      scanEntry(parentDirectory, file, path, scanResult);
     } catch (RefusedException e) {
-      found.unsupported.add(path);
-      found.markUnpublishable(e);
+      scanResult.unsupported.add(path);
+      scanResult.markUnpublishable(e);
     } catch (NoSuchFileException | NotDirectoryException | NotLinkException e) {
       log.debug("{} was deleted during the scan.", file);
     }
   }
 
   private void scanEntry(
-      SecureDirectoryStream<Path> in, Path file, String path, FileSetScanResult found)
+      SecureDirectoryStream<Path> parentDirectory, Path file, String path, FileSetScanResult scanResult)
       throws IOException, RefusedException {
     FileStat stat = FileStat.of(file);
     switch (stat.fileType()) {
-      case FileStat.DIRECTORY -> readDirectory(in, file, path, stat, found);
-      case FileStat.FILE -> readFile(in, file, path, stat, found);
-      case FileStat.LINK -> readLink(file, path, stat, found);
-      case FileStat.SOCKET, FileStat.PIPE -> found.ignored.add(path);
+      case FileStat.DIRECTORY -> readDirectory(parentDirectory, file, path, stat, scanResult);
+      case FileStat.FILE -> readFile(parentDirectory, file, path, stat, scanResult);
+      case FileStat.LINK -> readLink(file, path, stat, scanResult);
+      case FileStat.SOCKET, FileStat.PIPE -> scanResult.ignored.add(path);
       default ->
           throw unsafePathError(
               path,
@@ -235,14 +235,14 @@ final class FileSetScanner {
   }
 
   private void readDirectory(
-      SecureDirectoryStream<Path> in,
+      SecureDirectoryStream<Path> parentDirectory,
       Path file,
       String path,
       FileStat stat,
-      FileSetScanResult found)
+      FileSetScanResult scanResult)
       throws IOException {
-    if (found.mountPoints.contains(path)) {
-      found.markUnpublishableAndBlockInstall(
+    if (scanResult.mountPoints.contains(path)) {
+      scanResult.markUnpublishableAndBlockInstall(
           unsafePathError(
               path,
               "is a mount point, which cannot be replicated. Add it to exclude in the file set's"
@@ -250,7 +250,7 @@ final class FileSetScanner {
       return;
     }
     if (stat.isStickyAndWritableByNonOwners()) {
-      found.markUnpublishableDueToStickyBit(
+      scanResult.markUnpublishableDueToStickyBit(
           unsafePathError(
               path,
               "has the sticky bit, which is not replicated. Add the directory to exclude in the"
@@ -260,32 +260,32 @@ final class FileSetScanner {
     // scanned.
     TreeEntry entry = createEntry(Type.DIRECTORY, file, path, stat, null, null);
     boolean hasAcl = PosixAcls.hasAccessAcl(file);
-    int before = found.entries.size();
+    int before = scanResult.entries.size();
     try (SecureDirectoryStream<Path> inner =
-        in.newDirectoryStream(file.getFileName(), LinkOption.NOFOLLOW_LINKS)) {
-      scanEntries(inner, path + "/", found);
+        parentDirectory.newDirectoryStream(file.getFileName(), LinkOption.NOFOLLOW_LINKS)) {
+      scanEntries(inner, path + "/", scanResult);
     }
-    if (found.entries.size() > before || !found.abandoned.contains(path)) {
-      found.add(entry, stat);
+    if (scanResult.entries.size() > before || !scanResult.abandoned.contains(path)) {
+      scanResult.add(entry, stat);
       if (hasAcl) {
-        found.withheld.put(path, Cause.ACL);
+        scanResult.withheld.put(path, Cause.ACL);
       }
     }
   }
 
   /** Hashes a file. Marks it as unpublishable if it is being written or has an ACL. */
   private void readFile(
-      SecureDirectoryStream<Path> in,
+      SecureDirectoryStream<Path> parentDirectory,
       Path file,
       String path,
       FileStat stat,
-      FileSetScanResult found)
+      FileSetScanResult scanResult)
       throws IOException, RefusedException {
     if (stat.size() > TreeRules.MAX_FILE_BYTES && NativeFiles.isBeingWritten(file)) {
       // The file exceeds the size limit but is still being written, for example a log file. Leave
       // it out, so that the other files can still be published.
-      found.unsupported.add(path);
-      found.withheld.put(path, Cause.OPEN);
+      scanResult.unsupported.add(path);
+      scanResult.withheld.put(path, Cause.OPEN);
       return;
     }
     TreeRules.checkSize(path, stat.size());
@@ -293,7 +293,7 @@ final class FileSetScanner {
     MessageDigest digest = Hash.newDigest();
     ByteBuffer buffer = FileContentIo.threadBuffer();
     try (SeekableByteChannel from =
-        in.newByteChannel(
+        parentDirectory.newByteChannel(
             file.getFileName(), Set.of(StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS))) {
       while (from.position() <= TreeRules.MAX_FILE_BYTES && from.read(buffer.clear()) > 0) {
         digest.update(buffer.flip());
@@ -303,13 +303,13 @@ final class FileSetScanner {
     TreeEntry entry =
         createEntry(Type.FILE, file, path, stat, FileContentIo.finishHash(digest), null);
     if (PosixAcls.hasAccessAcl(file)) {
-      found.withheld.put(path, Cause.ACL);
+      scanResult.withheld.put(path, Cause.ACL);
     } else if (NativeFiles.isBeingWritten(file) || !FileStat.of(file).equals(stat)) {
-      found.withheld.put(path, Cause.OPEN);
+      scanResult.withheld.put(path, Cause.OPEN);
     } else if (stat.isCtimeOlderThanTimestampGranularity(nowMs)) {
       cache.put(path, new CachedEntry(stat, entry));
     }
-    found.add(entry, stat);
+    scanResult.add(entry, stat);
   }
 
   private TreeEntry createEntry(

@@ -93,18 +93,18 @@ final class JournaledTreeSwitcher {
   /**
    * Installs a version in the live directory, whatever that directory currently contains.
    *
-   * @param found a recent scan of the directory, or null to scan now. The scan may be slightly
+   * @param recentScan a recent scan of the directory, or null to scan now. The scan may be slightly
    *     outdated: each file is checked again before it is replaced or deleted, and other files keep
    *     the edits made since the scan
    * @return whether any local edit was saved as a conflict copy
    */
-  boolean installVersion(SwitchPlan requested, Manifest next, @Nullable FileSetScanResult found)
+  boolean installVersion(SwitchPlan requested, Manifest next, @Nullable FileSetScanResult recentScan)
       throws IOException {
     FileSetVersionMarker installed = markers.installedVersionMarker();
     FileSetVersionMarker unfinished = markers.readUnfinishedInstallTarget().orElse(null);
     FileSetVersionMarker target =
         new FileSetVersionMarker(requested.version(), installed.leftoverDirectories(), next);
-    FileSetScanResult live = found == null ? scanLiveDirectory(target) : found;
+    FileSetScanResult live = recentScan == null ? scanLiveDirectory(target) : recentScan;
     recordLocalEdits(live);
     Cause cause = requested.cause();
     if (cause.keepsNonConflictingEdits()) {
@@ -177,7 +177,7 @@ final class JournaledTreeSwitcher {
   }
 
   private boolean executeVersionInstall(
-      FileSetVersionMarker next, SwitchPlan plan, Manifest unfinished, FileSetScanResult live)
+      FileSetVersionMarker next, SwitchPlan plan, Manifest interruptedInstallTarget, FileSetScanResult liveDirectoryScan)
       throws IOException {
     FileSetVersionMarker installed = markers.installedVersionMarker();
     Manifest selected = scanner.keepPathsMatchingIncludePatterns(next.manifest());
@@ -185,22 +185,22 @@ final class JournaledTreeSwitcher {
     Manifest merged =
         plan.cause().keepsNonConflictingEdits()
             ? ThreeWayMerge.mergeTrees(
-                installed.manifest().byPath(), live.entries, incoming, history)
+                installed.manifest().byPath(), liveDirectoryScan.entries, incoming, history)
             : selected;
     LiveDirectoryUpdate.ComparedManifests trees =
-        new LiveDirectoryUpdate.ComparedManifests(installed, unfinished, selected, merged);
+        new LiveDirectoryUpdate.ComparedManifests(installed, interruptedInstallTarget, selected, merged);
     StagedTree staged = new StagedTree(metadataDirectory, next.version(), blobs, writeObserver);
     ReplacedFileGuard outgoing =
         new ReplacedFileGuard(
             set.path(), conflictCopies, writeObserver, installed.version(), next.version());
-    recordLocalChangesAboutToBeUndone(plan, trees, live);
+    recordLocalChangesAboutToBeUndone(plan, trees, liveDirectoryScan);
     LiveDirectoryUpdate update;
     try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), writeObserver);
         SecureDirectoryTree metadataTree =
             new SecureDirectoryTree(metadataDirectory, writeObserver)) {
       update =
           new LiveDirectoryUpdate(
-              set.path(), live, plan, trees, staged, conflictCopies, outgoing, tree, metadataTree);
+              set.path(), liveDirectoryScan, plan, trees, staged, conflictCopies, outgoing, tree, metadataTree);
       update.run();
     }
     NativeFiles.syncFileSystem(metadataDirectory);
@@ -313,13 +313,13 @@ final class JournaledTreeSwitcher {
    * directory. Also truncates the files' modification times to milliseconds, as on the other
    * members.
    */
-  void markInstalled(long version, Manifest publishedManifest, @Nullable FileSetScanResult found)
+  void markInstalled(long version, Manifest publishedManifest, @Nullable FileSetScanResult recentScan)
       throws IOException {
     FileSetVersionMarker next =
         new FileSetVersionMarker(
             version, markers.installedVersionMarker().leftoverDirectories(), publishedManifest);
     try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), writeObserver)) {
-      FileSetScanResult live = found == null ? scanLiveDirectory(next) : found;
+      FileSetScanResult live = recentScan == null ? scanLiveDirectory(next) : recentScan;
       for (TreeEntry entry : publishedManifest.entries()) {
         FileStat stat = live.stats.get(entry.path());
         if (stat != null && entry.equals(live.entries.get(entry.path()))) {

@@ -89,17 +89,17 @@ final class PublishableTree {
    * Adds an entry of the installed version to the tree that will be published. Also adds the
    * entry's parent directories if they were deleted or replaced locally.
    *
-   * @param before the entries of the installed version, by path
+   * @param installedEntries the entries of the installed version, by path
    * @param targetEntries the entries to publish, by path
    */
   private static void copyEntryAndMissingParents(
-      TreeEntry entry, Map<String, TreeEntry> before, Map<String, TreeEntry> targetEntries) {
+      TreeEntry entry, Map<String, TreeEntry> installedEntries, Map<String, TreeEntry> targetEntries) {
     targetEntries.put(entry.path(), entry);
-    TreeEntry parent = before.get(TreeRules.parentPath(entry.path()));
+    TreeEntry parent = installedEntries.get(TreeRules.parentPath(entry.path()));
     if (parent != null) {
       TreeEntry now = targetEntries.get(parent.path());
       if (now == null || now.type() != Type.DIRECTORY) {
-        copyEntryAndMissingParents(parent, before, targetEntries);
+        copyEntryAndMissingParents(parent, installedEntries, targetEntries);
       }
     }
   }
@@ -115,8 +115,8 @@ final class PublishableTree {
   }
 
   /** Returns a copy that also leaves the given paths unpublished. */
-  PublishableTree withPathsLeftUnpublished(Collection<String> changing) throws RefusedException {
-    return new PublishableTree(scan, base, causes, changing);
+  PublishableTree withPathsLeftUnpublished(Collection<String> pathsToOmit) throws RefusedException {
+    return new PublishableTree(scan, base, causes, pathsToOmit);
   }
 
   boolean isWithheldFromPublishing(String path) {

@@ -69,14 +69,14 @@ final class PublishableTreeBuilder {
       report.stream()
           .filter(each -> each.cause() == Cause.OPEN)
           .forEach(each -> unstablePaths.add(each.path()));
-      debouncer.setUnstablePaths(unstablePaths);
+      debouncer.setContinuouslyChangingPaths(unstablePaths);
       withheld = List.copyOf(report);
       scanned = snapshot;
       return snapshot;
     } finally {
       if (scanned == null) {
         withheld = List.of();
-        debouncer.setUnstablePaths(Set.of());
+        debouncer.setContinuouslyChangingPaths(Set.of());
       }
       if (awaited.isEmpty()) {
         watch.onScanEnd(scanned != null);
@@ -100,12 +100,12 @@ final class PublishableTreeBuilder {
   /**
    * Returns the files that are open for writing and that publishing must still wait for.
    *
-   * @param overdue tests whether publishing has already waited long enough for a path
+   * @param hasWaitedLongEnough tests whether publishing has already waited long enough for a path
    */
   private static List<WithheldPath> findOpenFilesThatDelayPublishing(
-      FileSetScanResult found, Predicate<String> overdue) {
+      FileSetScanResult found, Predicate<String> hasWaitedLongEnough) {
     return found.withheld.entrySet().stream()
-        .filter(each -> each.getValue() == Cause.OPEN && !overdue.test(each.getKey()))
+        .filter(each -> each.getValue() == Cause.OPEN && !hasWaitedLongEnough.test(each.getKey()))
         .map(each -> new WithheldPath(each.getKey(), Cause.OPEN))
         .toList();
   }
@@ -134,7 +134,7 @@ final class PublishableTreeBuilder {
     PublishableTree snapshot =
         new PublishableTree(found, base, debouncer.recentlyDeletedPaths(found, base.manifest()));
     List<WithheldPath> awaited =
-        findOpenFilesThatDelayPublishing(found, debouncer::hasReloadOrManualPublishWaitedEnoughFor);
+        findOpenFilesThatDelayPublishing(found, debouncer::canReloadOrManualPublishStopWaitingFor);
     if (!awaited.isEmpty()) {
       throw WithheldPath.toException("", awaited);
     }
@@ -147,16 +147,16 @@ final class PublishableTreeBuilder {
    *
    * @throws RefusedException if any other file has changed since the scan
    */
-  PublishableTree copyFilesToBlobStore(PublishableTree snapshot)
+  PublishableTree copyFilesToBlobStore(PublishableTree scannedTree)
       throws IOException, RefusedException {
-    List<String> changed = collector.storeContentsAndListChangedPaths(root, snapshot.manifest());
+    List<String> changed = collector.storeContentsAndListChangedPaths(root, scannedTree.manifest());
     for (String path : changed) {
-      if (!debouncer.hasReloadOrManualPublishWaitedEnoughFor(path)
-          && !snapshot.isWithheldFromPublishing(path)) {
+      if (!debouncer.canReloadOrManualPublishStopWaitingFor(path)
+          && !scannedTree.isWithheldFromPublishing(path)) {
         throw FileContentCollector.changedWhileReadingException(path);
       }
     }
-    return changed.isEmpty() ? snapshot : snapshot.withPathsLeftUnpublished(changed);
+    return changed.isEmpty() ? scannedTree : scannedTree.withPathsLeftUnpublished(changed);
   }
 
   /**
@@ -166,10 +166,10 @@ final class PublishableTreeBuilder {
    *     that changed after the scan is listed with its last published state
    */
   Manifest storeAllFilesIncludingUnpublishable(
-      PublishableTree snapshot, FileSetScanResult found, FileSetVersionMarker base)
+      PublishableTree scannedTree, FileSetScanResult scanResult, FileSetVersionMarker base)
       throws IOException, RefusedException {
-    PublishableTree unused = copyFilesToBlobStore(snapshot);
-    Map<String, TreeEntry> entries = new HashMap<>(found.entries);
+    PublishableTree unused = copyFilesToBlobStore(scannedTree);
+    Map<String, TreeEntry> entries = new HashMap<>(scanResult.entries);
     Map<String, TreeEntry> before = base.manifest().byPath();
     for (String path :
         collector.storeContentsAndListChangedPaths(root, Manifest.of(entries.values()))) {
@@ -197,7 +197,7 @@ final class PublishableTreeBuilder {
             edited.add(path);
           }
         });
-    return !edited.stream().allMatch(debouncer::hasReloadOrManualPublishWaitedEnoughFor);
+    return !edited.stream().allMatch(debouncer::canReloadOrManualPublishStopWaitingFor);
   }
 
   /**

@@ -56,14 +56,14 @@ final class ReplacedFileGuard {
 
   /**
    * Deletes the old file that an installation has just replaced or removed. First backs the file up
-   * as a conflict copy if it was modified after {@code lastChecked} was read.
+   * as a conflict copy if it was modified after {@code statJustBeforeReplacement} was read.
    *
-   * @param lastChecked the file's attributes just before it was replaced; null if the file did not
+   * @param statJustBeforeReplacement the file's attributes just before it was replaced; null if the file did not
    *     exist
-   * @param scanned the file's attributes in the directory scan that preceded the installation; null
+   * @param statFromScan the file's attributes in the directory scan that preceded the installation; null
    *     if the file did not exist
    */
-  void discardReplacedFile(String path, @Nullable FileStat lastChecked, @Nullable FileStat scanned)
+  void discardReplacedFile(String path, @Nullable FileStat statJustBeforeReplacement, @Nullable FileStat statFromScan)
       throws IOException {
     writeObserver.beforeWrite("discard " + path);
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
@@ -72,20 +72,20 @@ final class ReplacedFileGuard {
       // modification time.
       boolean open = isOpenForWriting();
       FileStat current = FileStat.of(file);
-      if (scanned != null
-          && current.fileType() == scanned.fileType()
-          && (current.mode() != scanned.mode()
-              || current.uid() != scanned.uid()
-              || current.gid() != scanned.gid())) {
-        reportLostPermissionChange(path);
+      if (statFromScan != null
+          && current.fileType() == statFromScan.fileType()
+          && (current.mode() != statFromScan.mode()
+              || current.uid() != statFromScan.uid()
+              || current.gid() != statFromScan.gid())) {
+        recordOverwrittenOwnerOrModeChange(path);
       }
       saveConflictCopyIfModifiedThenDelete(
           path,
           open
-              || lastChecked == null
-              || current.inode() != lastChecked.inode()
-              || current.size() != lastChecked.size()
-              || current.modifiedNanos() != lastChecked.modifiedNanos());
+              || statJustBeforeReplacement == null
+              || current.inode() != statJustBeforeReplacement.inode()
+              || current.size() != statJustBeforeReplacement.size()
+              || current.modifiedNanos() != statJustBeforeReplacement.modifiedNanos());
     }
     Files.deleteIfExists(originalPathLink);
   }
@@ -95,7 +95,7 @@ final class ReplacedFileGuard {
    * temporary name. Deletes that file, but first saves it as a conflict copy unless one of {@code
    * versions} has the same content.
    */
-  void cleanUpAfterCrash(List<Map<String, TreeEntry>> versions) throws IOException {
+  void cleanUpAfterCrash(List<Map<String, TreeEntry>> entriesOfKnownVersions) throws IOException {
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
       String path =
           Files.isSymbolicLink(originalPathLink)
@@ -104,7 +104,7 @@ final class ReplacedFileGuard {
       boolean open = isOpenForWriting();
       boolean sameContent = false;
       boolean sameAccess = false;
-      for (Map<String, TreeEntry> entries : versions) {
+      for (Map<String, TreeEntry> entries : entriesOfKnownVersions) {
         TreeEntry entry = entries.get(path);
         if (entry != null && ConflictCopies.hasSameContentAsEntry(file, entry)) {
           sameContent = true;
@@ -114,7 +114,7 @@ final class ReplacedFileGuard {
         }
       }
       if (sameContent && !sameAccess) {
-        reportLostPermissionChange(path);
+        recordOverwrittenOwnerOrModeChange(path);
       }
       saveConflictCopyIfModifiedThenDelete(path, open || !sameContent);
     }
@@ -125,7 +125,7 @@ final class ReplacedFileGuard {
     return FileStat.of(file).fileType() == FileStat.FILE && NativeFiles.isBeingWritten(file);
   }
 
-  private void reportLostPermissionChange(String path) throws IOException {
+  private void recordOverwrittenOwnerOrModeChange(String path) throws IOException {
     conflictCopies.recordUndoneChanges(
         Map.of(path, ConflictCopies.describeOwnerAndMode(file)),
         Cause.BEING_WRITTEN,

@@ -72,20 +72,20 @@ final class StagedTree {
    * @throws RefusedException if the check command fails
    */
   void stageAndCheck(
-      Manifest next,
-      FileSetScanResult live,
+      Manifest newVersion,
+      FileSetScanResult liveDirectoryScan,
       FileSetCommandRunner commandRunner,
       IntConsumer onProgress)
       throws IOException, RefusedException {
-    createEmptyStagingDirectory(live);
+    createEmptyStagingDirectory(liveDirectoryScan);
     boolean stageAllFiles = commandRunner.hasCheckCommand();
     // The paths of the files that are identical in the new version and the live directory. They are
     // staged only so that the check command sees a complete tree, and are deleted from the staging
     // directory afterwards.
     Set<String> same = new HashSet<>();
     int written = 0;
-    for (TreeEntry entry : next.entries()) {
-      boolean differs = !entry.equalsIgnoringTime(live.entries.get(entry.path()));
+    for (TreeEntry entry : newVersion.entries()) {
+      boolean differs = !entry.equalsIgnoringTime(liveDirectoryScan.entries.get(entry.path()));
       if (stageAllFiles || differs) {
         stageEntryWithParents(entry);
         onProgress.accept(++written);
@@ -96,9 +96,9 @@ final class StagedTree {
     }
     Files.move(tempRoot, root, StandardCopyOption.ATOMIC_MOVE);
     if (stageAllFiles) {
-      exposeExcludedFilesToCheckCommand(live.ignored);
+      exposeExcludedFilesToCheckCommand(liveDirectoryScan.ignored);
       commandRunner.runCheckCommand(root);
-      for (TreeEntry entry : next.entries()) {
+      for (TreeEntry entry : newVersion.entries()) {
         if (entry.type() != Type.DIRECTORY
             && (same.contains(entry.path()) || !isUnchangedByCheckCommand(entry))) {
           Files.deleteIfExists(root.resolve(entry.path()));
@@ -152,11 +152,11 @@ final class StagedTree {
    * @return an empty list if the directory is not staged, or contains an entry that the version
    *     lacks
    */
-  List<TreeEntry> listSubtree(TreeEntry directory, Map<String, TreeEntry> version) {
+  List<TreeEntry> listSubtree(TreeEntry directory, Map<String, TreeEntry> versionEntriesByPath) {
     List<TreeEntry> all = new ArrayList<>(List.of(directory));
     for (int at = 0; at < all.size(); at++) {
       if (all.get(at).type() == Type.DIRECTORY
-          && !collectStagedChildEntries(all.get(at).path(), version, all)) {
+          && !collectStagedChildEntries(all.get(at).path(), versionEntriesByPath, all)) {
         return List.of();
       }
     }
@@ -164,7 +164,7 @@ final class StagedTree {
   }
 
   private boolean collectStagedChildEntries(
-      String path, Map<String, TreeEntry> version, List<TreeEntry> collectedEntries) {
+      String path, Map<String, TreeEntry> versionEntriesByPath, List<TreeEntry> collectedEntries) {
     Path directory = root.resolve(path);
     String[] names =
         Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS) ? directory.toFile().list() : null;
@@ -172,7 +172,7 @@ final class StagedTree {
       return false;
     }
     for (String name : names) {
-      TreeEntry entry = version.get(path + "/" + name);
+      TreeEntry entry = versionEntriesByPath.get(path + "/" + name);
       if (entry == null) {
         return false;
       }

@@ -49,7 +49,7 @@ class ConflictCopyReportTest {
   }
 
   @Test
-  void decodesResponseFromSsyncd1WithoutConflictCopyReports() throws Exception {
+  void decodesOldResponseFormatThatLacksConflictCopyReports() throws Exception {
     SortedMap<String, FileSetMemberState> none = states(1, ConflictCopyReport.NONE);
     byte[] empty = FileSetMemberState.encode(none);
     byte[] released = Arrays.copyOf(empty, empty.length - Integer.BYTES - 1 - Short.BYTES);
@@ -75,7 +75,7 @@ class ConflictCopyReportTest {
         List.of(
             new DisplacedEdit("key", "", cause, 8, 7, "mode 0600 and owner root:root"),
             new DisplacedEdit("old", "", cause, 8, 7, "deleted"));
-    assertThat(ConflictCopyReport.summarize(ROOT, undone).newest())
+    assertThat(ConflictCopyReport.summarize(ROOT, undone).newestCopyDescriptions())
         .satisfiesExactly(
             line -> assertThat(line).startsWith("the deletion of old was undone because"),
             line ->
@@ -86,7 +86,7 @@ class ConflictCopyReportTest {
 
   @Test
   void controlCharactersDoNotReachTheTerminal() {
-    assertThat(report("a\u001b[2J", 1).newest())
+    assertThat(report("a\u001b[2J", 1).newestCopyDescriptions())
         .singleElement()
         .asString()
         .startsWith("the edit of a?[2J was");

@@ -283,7 +283,7 @@ final class FakeHost {
     }
 
     @Override
-    public Manifest readCurrentManifest() {
+    public Manifest readManifestOfLiveDirectory() {
       synchronized (FakeHost.this) {
         checkAlive();
         return manifest(live);
@@ -296,7 +296,7 @@ final class FakeHost {
     }
 
     @Override
-    public void throttleWhile(BooleanSupplier traffic) {}
+    public void setThrottlingCondition(BooleanSupplier traffic) {}
 
     @Override
     public void setFileChangeListener(Runnable listener) {}
@@ -472,13 +472,13 @@ final class FakeHost {
     }
 
     @Override
-    public boolean deleteConflictCopiesContainedIn(long number, Manifest proven) {
+    public boolean deleteConflictCopiesMatchingVersion(long number, Manifest proven) {
       synchronized (FakeHost.this) {
         displaced
             .entrySet()
             .removeIf(
                 copy ->
-                    number >= copy.getKey().base()
+                    number >= copy.getKey().previousVersion()
                         && proven
                             .entries()
                             .containsAll(

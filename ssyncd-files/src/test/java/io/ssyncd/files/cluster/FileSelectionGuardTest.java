@@ -23,7 +23,7 @@ class FileSelectionGuardTest {
   }
 
   @Test
-  void offlineMemberWithUnknownFileSelectionBlocksPublishing() throws Exception {
+  void refusesToPublishUntilOfflineMemberConfirmsNewIncludePatterns() throws Exception {
     try (FilesCluster cluster = new FilesCluster(dir, false, "a", "b", "w").start()) {
       cluster.kill("b");
       cluster.only = List.of("index");

@@ -71,7 +71,7 @@ class FileSetRolloutPlannerTest {
   }
 
   @Test
-  void versionGoesLiveOnlyWhenAllPresentMembersAreReady() {
+  void activatesVersionOnlyWhenEveryMemberInRolloutHasStagedIt() {
     FileSetVersionHistory staged = versions(State.STAGED, false);
     setStagingProgress("lb1", FileSetStepProgress.State.READY, "");
     setStagingProgress("lb2", FileSetStepProgress.State.WORKING, "");
@@ -186,7 +186,7 @@ class FileSetRolloutPlannerTest {
   }
 
   @Test
-  void takesNoStepWithoutMembersOrVersions() {
+  void plansNoRolloutStepWhenThereAreNoMembersOrNoVersions() {
     assertThat(planner.nextStep(versions(State.LIVE, false), List.of(), 0)).isNull();
     assertThat(planner.nextStep(versions(State.STAGED, false), List.of(), 0)).isNull();
     assertThat(planner.nextStep(FileSetVersionHistory.NONE, members("lb1"), 0)).isNull();

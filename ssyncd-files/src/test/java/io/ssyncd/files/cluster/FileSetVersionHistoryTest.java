@@ -98,7 +98,7 @@ class FileSetVersionHistoryTest {
   }
 
   @Test
-  void aDryRunNeverGoesLive() {
+  void dryRunVersionCannotBeActivated() {
     apply(stageEntry(0, "dry"));
     assertThat(apply(stateChangeEntry(index, State.LIVE))).isEqualTo(Outcome.CONFLICT);
     assertThat(apply(stateChangeEntry(1, State.DROPPED))).isEqualTo(Outcome.APPLIED);

@@ -60,7 +60,7 @@ class FileSetsTest {
   }
 
   @Test
-  void unpublishedLocalFilesDoNotMarkMemberAsBlocked() throws Exception {
+  void unpublishedLocalFilesDoNotMakeMemberCountAsLagging() throws Exception {
     startCluster(false, "a", "b", "w");
     long next = cluster.editAndPublish("a", "index", "hello").number() + 1;
     awaitReadiness("b", "");
@@ -69,7 +69,7 @@ class FileSetsTest {
     for (String member : List.of("a", "b")) {
       FileSetWorker local = cluster.sets(member).localSetsOrThrow().workersByName().get(SET);
       awaitThat(member + " reports its files", () -> !local.state().problem().isEmpty());
-      assertThat(local.state().isBlocked()).as("grounds for files-behind").isFalse();
+      assertThat(local.state().isBlockedFromApplyingVersions()).as("grounds for files-behind").isFalse();
       assertThat(FileSetReadiness.determineReadiness(local, local.state(), next).reason())
           .isEqualTo("version " + next + " is being applied");
     }
@@ -149,7 +149,7 @@ class FileSetsTest {
         "all are told to be equal",
         () ->
             cluster.sets("c").status().get(0).members().stream()
-                .allMatch(FileSetStatus.MemberCopyStatus::equal));
+                .allMatch(FileSetStatus.MemberCopyStatus::inSync));
     assertThat(cluster.sets("c").rescanOnReachableMembers(SET))
         .succeedsWithin(AWAIT_TIMEOUT)
         .satisfies(
@@ -157,7 +157,7 @@ class FileSetsTest {
                 assertThat(status.members())
                     .extracting(FileSetStatus.MemberCopyStatus::name)
                     .containsExactly("a", "b", "c"))
-        .satisfies(status -> assertThat(status.members()).allMatch(member -> member.readMs() > 0));
+        .satisfies(status -> assertThat(status.members()).allMatch(member -> member.lastFullScanMs() > 0));
     awaitThat("all is well", () -> warningCodes("c").isEmpty());
   }
 
@@ -209,7 +209,7 @@ class FileSetsTest {
     cluster.awaitCurrentVersion("a");
     cluster.awaitConvergence(List.of("a", "b"));
 
-    assertThat(cluster.sets("b").restore(SET, bad.number()))
+    assertThat(cluster.sets("b").republishEarlierVersion(SET, bad.number()))
         .succeedsWithin(AWAIT_TIMEOUT)
         .satisfies(again -> assertThat(again.state()).isEqualTo(State.BACK));
 
@@ -309,7 +309,7 @@ class FileSetsTest {
   /** Returns whether the member's own status reports that its files match the current version. */
   private boolean reportsInSync(String member) {
     return cluster.sets(member).status().get(0).members().stream()
-        .anyMatch(each -> each.name().equals(member) && each.equal());
+        .anyMatch(each -> each.name().equals(member) && each.inSync());
   }
 
   private FileSetStatus.MemberCopyStatus copyStatusOf(String member) {
@@ -330,7 +330,7 @@ class FileSetsTest {
     cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("b").setCopyInProgress(true);
     cluster.host("b").edit("index", "half");
-    awaitThat("it is seen", () -> !copyStatusOf("b").equal());
+    awaitThat("it is seen", () -> !copyStatusOf("b").inSync());
     assertThat(cluster.sets("b").manifest(SET, "")).succeedsWithin(AWAIT_TIMEOUT);
     assertThat(cluster.sets("b").history(SET).get(0).number()).isEqualTo(first.number());
     cluster.host("b").edit("index", "whole");
@@ -386,7 +386,7 @@ class FileSetsTest {
   }
 
   @Test
-  void rollsBackEvenIfBlobsWereDeletedOnAllMembers() throws Exception {
+  void rollsBackEvenIfAllMembersLostStoredContentOfOldVersion() throws Exception {
     startCluster(false, "a", "b");
     cluster.editAndPublish("a", "index", "good");
     cluster.awaitConvergence(List.of("a", "b"));
@@ -429,7 +429,7 @@ class FileSetsTest {
         "the warning is raised",
         () ->
             warningCodes("a").contains("files-behind")
-                && copyStatusOf("b").text().contains("no earlier version"));
+                && copyStatusOf("b").mismatchReason().contains("no earlier version"));
     assertThat(cluster.editAndPublish("a", "index", "good").state()).isEqualTo(State.PROVEN);
     awaitThat("all is well", () -> warningCodes("a").isEmpty());
   }
@@ -460,7 +460,7 @@ class FileSetsTest {
     assertThat(cluster.editAndPublish("a", "index", "crash c").state()).isEqualTo(State.PROVEN);
     cluster.restart("c");
     awaitThat("the warning is raised", () -> warningCodes("a").contains("files-behind"));
-    assertThat(copyStatusOf("c").equal()).isFalse();
+    assertThat(copyStatusOf("c").inSync()).isFalse();
     awaitReadiness("c", "failed to reload");
   }
 
@@ -471,8 +471,8 @@ class FileSetsTest {
     cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("b").setScanFailure("out links to /etc");
     assertThat(cluster.sets("a").rescanOnReachableMembers(SET)).succeedsWithin(AWAIT_TIMEOUT);
-    assertThat(copyStatusOf("b").equal()).isFalse();
-    assertThat(copyStatusOf("b").text()).contains("out links to /etc");
+    assertThat(copyStatusOf("b").inSync()).isFalse();
+    assertThat(copyStatusOf("b").mismatchReason()).contains("out links to /etc");
     awaitReadiness("b", "cannot be read");
     assertThat(cluster.sets("a").manifest(SET, "b"))
         .failsWithin(AWAIT_TIMEOUT)
@@ -518,7 +518,7 @@ class FileSetsTest {
   }
 
   @Test
-  void autoPublishesEditsAndWarnsWhenOnlyOneCopyExists() throws Exception {
+  void autoPublishesEditsAndWarnsIfOnlyOneMemberHoldsVersion() throws Exception {
     startCluster(true, "a", "b", "w");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
@@ -564,7 +564,7 @@ class FileSetsTest {
         .satisfies(dry -> assertThat(dry.why()).isNull());
     assertThat(cluster.host("b").liveFiles()).containsEntry("index", "two");
     cluster.awaitCurrentVersion("b");
-    assertThat(cluster.sets("b").restore(SET, 0)).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(cluster.sets("b").republishEarlierVersion(SET, 0)).succeedsWithin(AWAIT_TIMEOUT);
     cluster.awaitConvergence(List.of("a", "b", "c"));
     assertThat(cluster.host("c").liveFiles()).containsEntry("index", "one");
     assertThat(cluster.host("a").allStoredContents()).as("put aside").contains("three");
@@ -605,9 +605,9 @@ class FileSetsTest {
     cluster.kill("b");
     cluster.kill("c");
     cluster.host("a").edit("index", "broken");
-    awaitThat("it is seen", () -> !cluster.sets("a").status().get(0).members().get(0).equal());
+    awaitThat("it is seen", () -> !cluster.sets("a").status().get(0).members().get(0).inSync());
     assertThat(cluster.sets("a").restoreLastStoredVersion(SET)).succeedsWithin(AWAIT_TIMEOUT);
-    assertThat(cluster.sets("a").status().get(0).members().get(0).equal()).isTrue();
+    assertThat(cluster.sets("a").status().get(0).members().get(0).inSync()).isTrue();
     assertThat(cluster.host("a").liveFiles()).containsEntry("index", "hello");
     assertThat(cluster.host("a").allStoredContents()).contains("broken");
   }
@@ -629,7 +629,7 @@ class FileSetsTest {
   }
 
   @Test
-  void servesBlobsOnlyToMembersOfTheFileSet() throws Exception {
+  void servesFileContentOnlyToMembersOfTheFileSet() throws Exception {
     startCluster(false, "a", "b", "w");
     FileSetVersion version = cluster.editAndPublish("a", "key", "secret");
     Hash key = Hash.of(Bytes.utf8("secret").toArray());

@@ -187,7 +187,7 @@ final class FilesCluster implements AutoCloseable {
         member + " is there",
         () -> {
           FileSetStatus status = sets(member).status().get(0);
-          return status.coming() == null && host(member).version() == status.current().number();
+          return status.versionBeingRolledOut() == null && host(member).version() == status.current().number();
         });
   }
 

@@ -113,7 +113,7 @@ class MergingTest {
   }
 
   @Test
-  void publishingConflictCopyContentClearsWarning() throws Exception {
+  void conflictWarningClearsOnceTheOverwrittenEditIsPublished() throws Exception {
     startCluster(false);
     createConflictOnMemberB();
     cluster.awaitCurrentVersion("c");
@@ -166,7 +166,7 @@ class MergingTest {
   }
 
   @Test
-  void localEditsFailingCheckCommandAreRemovedSoNewVersionLoads() throws Exception {
+  void movesLocalEditToConflictCopyIfItFailsCheckCommand() throws Exception {
     startCluster(false);
     cluster.host("b").edit("draft", "refuse b");
     assertThat(cluster.editAndPublish("a", "index", "second").state()).isEqualTo(State.PROVEN);
@@ -189,7 +189,7 @@ class MergingTest {
     cluster.editAndPublish("a", "index", "second");
     cluster.awaitCurrentVersion("b");
     cluster.host("b").edit("one", "draft");
-    assertThat(cluster.sets("b").restore(SET, 0)).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(cluster.sets("b").republishEarlierVersion(SET, 0)).succeedsWithin(AWAIT_TIMEOUT);
     awaitConflictCopyWarning("on b, the edit of one", "files restore or");
     cluster.host("b").edit("two", "draft");
     assertThat(cluster.sets("b").restoreLastStoredVersion(SET)).succeedsWithin(AWAIT_TIMEOUT);

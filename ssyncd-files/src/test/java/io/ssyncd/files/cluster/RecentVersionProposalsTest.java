@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class RecentVersionProposalsTest {
   @Test
-  void withdrawnProposalStaysWithdrawnUntilProposedAgain() {
+  void cancelledPublishRequestStaysCancelledUntilSubmittedAgain() {
     Hash manifest = Hash.of(new byte[] {1});
     FileSetVersionHistory now =
         FileSetVersionHistory.NONE.apply(
@@ -16,19 +16,19 @@ class RecentVersionProposalsTest {
     FileSetVersion late = now.all().get(0);
     RecentVersionProposals proposals = new RecentVersionProposals("a");
     proposals.add(0, manifest, ProposalSource.LIVE_DIRECTORY);
-    assertThat(proposals.isWithdrawn(now, late)).isFalse();
+    assertThat(proposals.wasCreatedByWithdrawnProposal(now, late)).isFalse();
 
     proposals.withdrawProposalsFromLiveDirectory();
     proposals.clear();
-    assertThat(proposals.isWithdrawn(now, late)).isTrue();
+    assertThat(proposals.wasCreatedByWithdrawnProposal(now, late)).isTrue();
 
     proposals.add(0, manifest, ProposalSource.LIVE_DIRECTORY);
-    assertThat(proposals.isWithdrawn(now, late)).isFalse();
+    assertThat(proposals.wasCreatedByWithdrawnProposal(now, late)).isFalse();
 
     // A proposal imported from another directory is not withdrawn together with proposals from the
     // live directory.
     proposals.add(0, manifest, ProposalSource.IMPORTED);
     proposals.withdrawProposalsFromLiveDirectory();
-    assertThat(proposals.isWithdrawn(now, late)).isFalse();
+    assertThat(proposals.wasCreatedByWithdrawnProposal(now, late)).isFalse();
   }
 }

@@ -101,7 +101,7 @@ class DiskBlobStoreTest {
 
   /** A power loss can leave a pack file truncated or corrupt. */
   @Test
-  void corruptOrTruncatedPackYieldsNoWrongDataAndCanBeReplaced() throws Exception {
+  void damagedPackFileNeverReturnsWrongDataAndCanBeRewritten() throws Exception {
     byte[] other = {1, 2, 3};
     putBatch(List.of(other, KEY));
     Path pack = onlyFile();
@@ -143,7 +143,7 @@ class DiskBlobStoreTest {
   }
 
   @Test
-  void unreadablePackDoesNotAffectOtherBlobs() throws Exception {
+  void unreadablePackFileDoesNotAffectBlobsInOtherFiles() throws Exception {
     put();
     Files.createDirectory(dir.resolve("blobs/unreadable.pack"));
     restart();
@@ -153,7 +153,7 @@ class DiskBlobStoreTest {
   }
 
   @Test
-  void blobWrittenByAnotherInstanceSurvivesOneCleanup() throws Exception {
+  void blobAddedByAnotherStoreInstanceIsPrunedOnlyOnSecondPass() throws Exception {
     assertThat(blobs.has(HASH)).isFalse();
     new DiskBlobStore(dir.resolve("blobs"), 0).put(HASH, new ByteArrayInputStream(KEY));
     blobs.retainOnly(List.of());
@@ -163,7 +163,7 @@ class DiskBlobStoreTest {
   }
 
   @Test
-  void refusesBlobWhenFreeSpaceIsBelowReserve() throws Exception {
+  void refusesToStoreBlobWhenFreeDiskSpaceIsBelowMinimum() throws Exception {
     blobs = new DiskBlobStore(dir.resolve("blobs"), Long.MAX_VALUE);
     assertThatThrownBy(this::put).hasMessageContaining("free space");
     assertThat(dir.resolve("blobs")).isEmptyDirectory();

@@ -220,7 +220,7 @@ class DiskFileSetTreeTest {
    * version replaces it.
    */
   @Test
-  void keepsWritesToFileOpenedBeforeNewVersionReplacedIt() throws Exception {
+  void writeToAlreadyReplacedFileEndsUpInConflictCopy() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);
     try (OutputStream writer =
         Files.newOutputStream(two.etc.resolve("a"), StandardOpenOption.APPEND)) {
@@ -263,7 +263,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void manualPublishAndRestoreBothDetectEditsThatInotifyMissed() throws Exception {
+  void publishAndRestoreCommandsDetectEditsThatInotifyMissed() throws Exception {
     Manifest first = one.write("a", "1").write("b", "1").collect();
     two.applyVersion(7, first, one);
     editWithoutInotifyEvent(one, "a", "untold");
@@ -275,7 +275,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void recreatesDeletedBlobsFromUnchangedLiveFiles() throws Exception {
+  void refillsDeletedContentStoreFromUneditedInstalledFiles() throws Exception {
     Manifest first = one.write("a", "1").write("b", "2").collect();
     one.tree().markPublished(7, first);
     StagedTree.deleteAll(dir.resolve("one/data/blobs"));
@@ -331,7 +331,7 @@ class DiskFileSetTreeTest {
     Manifest next = one.write("a", "1".repeat(3 << 20)).write("b", "2").collect();
     two.fetch(next, one);
     AtomicInteger throttleChecks = new AtomicInteger();
-    two.blobs.throttleWhile(() -> throttleChecks.incrementAndGet() > 0);
+    two.blobs.setThrottlingCondition(() -> throttleChecks.incrementAndGet() > 0);
     List<Integer> reportedProgress = new ArrayList<>();
     two.tree().stage(7, next, reportedProgress::add);
     two.tree().installVersion(7, next);
@@ -353,7 +353,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void refusesTreeThatLostMostFilesOrIsMissing() throws Exception {
+  void refusesToPublishIfDirectoryIsMissingOrMostFilesWereDeleted() throws Exception {
     one.write("a", "1").write("b", "1").write("c", "1");
     Manifest before = one.collect();
     Files.delete(one.etc.resolve("a"));
@@ -387,7 +387,7 @@ class DiskFileSetTreeTest {
 
   /** An owner with a different local name would appear as a local edit in the next scan. */
   @Test
-  void rejectsNumericOwnerWhenThatUidHasALocalUserName() throws Exception {
+  void rejectsVersionWhoseNumericFileOwnerIsANamedUserOnThisHost() throws Exception {
     assumeTrue("root".equals(System.getProperty("user.name")), "only root gives files away");
     TreeEntry entry = one.write("a.cfg", "1").collect().entries().get(0);
     TreeEntry numbered =
@@ -414,7 +414,7 @@ class DiskFileSetTreeTest {
     String real = Files.createDirectory(dir.resolve("real")).toString();
     String at = two.etc.toString();
     assumeTrue(
-        ExternalCommand.run(List.of("mount", "--bind", real, at)).exit() == 0, "root mounts");
+        ExternalCommand.run(List.of("mount", "--bind", real, at)).exitCode() == 0, "root mounts");
     try {
       two.applyVersion(7, one.write("a", "1").collect(), one);
       assertThat(two.tree().liveVersion()).isEqualTo(7);

@@ -62,7 +62,7 @@ class DisplacedTest {
               + " "
               + each.cause()
               + " "
-              + (each.hasCopy() ? two.read(each.copy()) : each.undoneOwnerAndMode()));
+              + (each.hasCopy() ? two.read(each.conflictCopyPath()) : each.undoneOwnerAndMode()));
     }
     return all;
   }
@@ -90,11 +90,11 @@ class DisplacedTest {
   void deletesConflictCopyOnceItsContentIsPublished() throws Exception {
     applyConflictingVersion(8, "mine");
     Manifest withIt = one.write("a", "mine").collect();
-    two.tree().deleteConflictCopiesContainedIn(6, withIt);
-    two.tree().deleteConflictCopiesContainedIn(9, one.write("a", "else").collect());
+    two.tree().deleteConflictCopiesMatchingVersion(6, withIt);
+    two.tree().deleteConflictCopiesMatchingVersion(9, one.write("a", "else").collect());
     assertThat(describeConflictCopies()).hasSize(1);
 
-    assertThat(two.tree().deleteConflictCopiesContainedIn(10, withIt)).isTrue();
+    assertThat(two.tree().deleteConflictCopiesMatchingVersion(10, withIt)).isTrue();
     assertThat(describeConflictCopies()).isEmpty();
     assertThat(two.tree().conflictDirectories()).isEmpty();
   }
@@ -104,10 +104,10 @@ class DisplacedTest {
     try (OutputStream writer =
         Files.newOutputStream(two.etc.resolve("a"), StandardOpenOption.APPEND)) {
       two.applyVersion(8, one.write("a", "2").collect(), one);
-      assertThat(two.tree().deleteConflictCopiesContainedIn(7, first)).isFalse();
+      assertThat(two.tree().deleteConflictCopiesMatchingVersion(7, first)).isFalse();
       writer.write('!');
     }
-    assertThat(two.tree().deleteConflictCopiesContainedIn(7, first)).isTrue();
+    assertThat(two.tree().deleteConflictCopiesMatchingVersion(7, first)).isTrue();
     assertThat(describeConflictCopies()).containsExactly("a BEING_WRITTEN 1!");
   }
 

@@ -77,7 +77,7 @@ class OnlyTest {
   @Test
   void checkCommandSeesFilesOutsideIncludePatterns() throws Exception {
     assumeTrue(
-        ExternalCommand.run(List.of("unshare", "--mount", "true")).exit() == 0, "root mounts");
+        ExternalCommand.run(List.of("unshare", "--mount", "true")).exitCode() == 0, "root mounts");
     two.check.addAll(
         List.of("/bin/sh", "-c", "cmp \"$0/a.cfg\" \"$0/other/x\"", two.etc.toString()));
     two.write("other/x", "good");

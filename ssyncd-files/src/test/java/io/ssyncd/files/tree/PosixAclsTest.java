@@ -159,7 +159,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void widensDirectoryModeOnlyAfterDeletingItsPrivateFiles() throws Exception {
+  void deletesPrivateFilesBeforeRelaxingDirectoryPermissions() throws Exception {
     chmod(one.write("dir/secret", "1").write("dir/page", "1").etc.resolve("dir"), 0700);
     two.applyVersion(7, one.collect(), one);
     Files.delete(one.etc.resolve("dir/secret"));
@@ -210,7 +210,7 @@ class PosixAclsTest {
    * only the mode of .ssyncd keeps them private.
    */
   @Test
-  void restrictsInternalDirectoryBeforeWritingToIt() throws Exception {
+  void makesMetadataDirectoryOwnerOnlyBeforeWritingToIt() throws Exception {
     chmod(one.write("keys/a", "1").etc.resolve("keys"), 0700);
     two.applyVersion(7, one.collect(), one);
     two.write("keys/a", "local secret");

@@ -68,7 +68,7 @@ class UndoneTest {
     List<String> all = new ArrayList<>();
     for (DisplacedEdit each : two.tree().displacedEdits()) {
       String what =
-          each.hasCopy() ? two.read(each.copy()) : each.undoneOwnerAndMode().split(" and ", -1)[0];
+          each.hasCopy() ? two.read(each.conflictCopyPath()) : each.undoneOwnerAndMode().split(" and ", -1)[0];
       all.add(each.path() + " " + each.cause() + " " + what);
     }
     return all;
@@ -87,12 +87,12 @@ class UndoneTest {
     Manifest edited = two.collect();
     two.tree().markPublished(8, edited);
     rollBack(8, edited);
-    two.open(DiskWriteObserver.NONE).deleteConflictCopiesContainedIn(9, first);
+    two.open(DiskWriteObserver.NONE).deleteConflictCopiesMatchingVersion(9, first);
     assertThat(describeUndoneChanges())
         .containsExactly("a ROLLED_BACK mode 0600", "d/x ROLLED_BACK deleted");
 
     two.applyVersion(10, edited, two);
-    assertThat(two.tree().deleteConflictCopiesContainedIn(10, edited)).isTrue();
+    assertThat(two.tree().deleteConflictCopiesMatchingVersion(10, edited)).isTrue();
     assertThat(describeUndoneChanges()).isEmpty();
   }
 
@@ -118,7 +118,7 @@ class UndoneTest {
     Files.delete(two.write("b", "mine").etc.resolve("a"));
     Manifest next = one.collect();
     two.applyVersion(8, next, one);
-    two.tree().deleteConflictCopiesContainedIn(8, next);
+    two.tree().deleteConflictCopiesMatchingVersion(8, next);
     assertThat(describeUndoneChanges())
         .containsExactly("a CONFLICT deleted", "b EDITED_HERE deleted");
   }
@@ -132,31 +132,31 @@ class UndoneTest {
   }
 
   @Test
-  void recreatingFileIsNoConflictWhenBothMembersDeletedIt() throws Exception {
+  void keepsLocallyRecreatedFileWhenPeerPublishesSameDeletion() throws Exception {
     Files.delete(one.etc.resolve("a"));
     Files.delete(two.etc.resolve("a"));
-    two.tree().readCurrentManifest();
+    two.tree().readManifestOfLiveDirectory();
     two.write("a", "again").applyVersion(8, one.collect(), one);
     assertThat(two.read("a")).isEqualTo("again");
     assertThat(describeUndoneChanges()).isEmpty();
   }
 
   @Test
-  void doesNotReportDeletionsUndoneByOperatorRestore() throws Exception {
+  void restoreCommandRecreatesDeletedFileWithoutReportingConflict() throws Exception {
     Files.delete(two.etc.resolve("a"));
     two.tree().installVersion(7, first, Cause.LAST_KNOWN, false);
     assertThat(describeUndoneChanges()).isEmpty();
   }
 
   @Test
-  void reportsLocalDeletionUndoneByInitialInstall() throws Exception {
+  void reportsConflictWhenFirstInstallRecreatesLocallyDeletedFile() throws Exception {
     Files.delete(one.etc.resolve("a"));
     one.open(DiskWriteObserver.NONE).installVersion(7, first, Cause.CONFLICT, true);
     assertThat(one.tree().displacedEdits()).extracting(DisplacedEdit::path).containsExactly("a");
   }
 
   @Test
-  void rollbackSavesBothPublishedEditAndLaterLocalEdit() throws Exception {
+  void rollbackSavesPublishedAndUnpublishedEditsAsConflictCopies() throws Exception {
     Manifest edited = two.write("a", "shared").write("b", "kept").collect();
     two.tree().markPublished(8, edited);
     two.write("a", "later");
@@ -246,7 +246,7 @@ class UndoneTest {
   }
 
   @Test
-  void stickyBitBlocksPublishingButNotReload() throws Exception {
+  void directoryWithStickyBitBlocksPublishingButNotServiceReload() throws Exception {
     configureCheckAndReload();
     chmod(two, "d", 01777);
     two.write("b", "pending").applyVersion(8, one.write("a", "2").collect(), one);
@@ -263,7 +263,7 @@ class UndoneTest {
    */
   @ParameterizedTest
   @ValueSource(strings = {"link", "large", "device", "owner", "deep"})
-  void unpublishableFilesDoNotPreventReload(String kind) throws Exception {
+  void serviceReloadsDespiteLocalFilesThatCannotBePublished(String kind) throws Exception {
     configureCheckAndReload();
     Path odd = two.etc.resolve("odd");
     switch (kind) {

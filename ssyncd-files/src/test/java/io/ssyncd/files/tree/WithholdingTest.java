@@ -179,7 +179,7 @@ class WithholdingTest {
     Manifest next = scanAfterMaxDelay(() -> StagedTree.deleteAll(host.etc.resolve("run")));
 
     assertThat(next).isEqualTo(base);
-    assertThat(tree.readCurrentManifest()).isEqualTo(base);
+    assertThat(tree.readManifestOfLiveDirectory()).isEqualTo(base);
 
     settleAndScan();
     assertThat(tree.prepareLastScanForPublishing(base).byPath())
@@ -187,7 +187,7 @@ class WithholdingTest {
   }
 
   @Test
-  void shortLivedFilesDelayPublishingByAtMostMaxDelay() throws Exception {
+  void constantlyAppearingTempFilesDoNotBlockPublishingForever() throws Exception {
     for (int round = 0; round < 3; round++) {
       String name = "tmp-" + round;
       host.write("shop.pem", name);
@@ -202,7 +202,7 @@ class WithholdingTest {
   }
 
   @Test
-  void waitsForOpenFileUntilMaxDelayAndPublishesItOnceClosed() throws Exception {
+  void skipsOpenFileAfterTimeoutAndPublishesItOnceClosed() throws Exception {
     try (OutputStream writer = Files.newOutputStream(host.etc.resolve("a.cfg"))) {
       writer.write('h');
       host.write("shop.pem", "new");

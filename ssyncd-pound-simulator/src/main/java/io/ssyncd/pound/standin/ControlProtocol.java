@@ -62,16 +62,16 @@ public final class ControlProtocol {
   /**
    * Executes one command line.
    *
-   * @param out receives the response lines; the last starts with {@code ok} or {@code err}
+   * @param responseLineConsumer receives the response lines; the last starts with {@code ok} or {@code err}
    */
-  public void execute(String line, Consumer<String> out) {
+  public void execute(String line, Consumer<String> responseLineConsumer) {
     String response;
     try {
-      response = dispatch(new CommandTokens(List.of(line.strip().split("[ \t]+"))), out);
+      response = dispatch(new CommandTokens(List.of(line.strip().split("[ \t]+"))), responseLineConsumer);
     } catch (IllegalArgumentException | IllegalStateException | IOException e) {
       response = "err " + e.getMessage();
     }
-    out.accept(response);
+    responseLineConsumer.accept(response);
   }
 
   private String dispatch(CommandTokens tokens, Consumer<String> out) throws IOException {
@@ -106,7 +106,7 @@ public final class ControlProtocol {
 
   private String runSessionCommand(CommandTokens tokens) {
     String command = tokens.commandName();
-    int[] at = tokens.nextServiceIds();
+    int[] at = tokens.nextListenerAndServiceIds();
     byte[] key = tokens.nextKey();
     return switch (command) {
       case "add" -> {
@@ -174,25 +174,25 @@ public final class ControlProtocol {
     return "ok";
   }
 
-  private static String formatStats(PoundSimulator.Stats s) {
+  private static String formatStats(PoundSimulator.Stats stats) {
     return "ok connections="
-        + s.connections()
+        + stats.connections()
         + " listening="
-        + s.listening()
+        + stats.listening()
         + " deaf="
-        + s.eventsDisabled()
+        + stats.eventsDisabled()
         + " blocked="
-        + s.blocked()
+        + stats.blocked()
         + " sent="
-        + s.framesSent()
+        + stats.framesSent()
         + " dumps="
-        + s.dumps()
+        + stats.dumps()
         + " writes="
-        + s.writes()
+        + stats.writes()
         + " dropped="
-        + s.droppedWriteFrames()
+        + stats.droppedWriteFrames()
         + " ignored="
-        + s.ignoredFrames();
+        + stats.ignoredFrames();
   }
 
   /** The tokens of a command line, consumed from left to right. */
@@ -231,7 +231,7 @@ public final class ControlProtocol {
      * Parses the next token as {@code L/S} or {@code S}, and returns the listener id and the
      * service id.
      */
-    int[] nextServiceIds() {
+    int[] nextListenerAndServiceIds() {
       String[] ids = nextToken().split("/", -1);
       return ids.length == 1
           ? new int[] {0, Integer.parseInt(ids[0])}

@@ -32,8 +32,8 @@ final class PoundAddressFormat {
     return address.length == 4 ? formatIpv4(address) : formatIpv6(address);
   }
 
-  private static String formatIpv4(byte[] a) {
-    return (a[0] & 0xff) + "." + (a[1] & 0xff) + "." + (a[2] & 0xff) + "." + (a[3] & 0xff);
+  private static String formatIpv4(byte[] address) {
+    return (address[0] & 0xff) + "." + (address[1] & 0xff) + "." + (address[2] & 0xff) + "." + (address[3] & 0xff);
   }
 
   /**

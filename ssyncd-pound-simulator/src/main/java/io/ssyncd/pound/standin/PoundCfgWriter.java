@@ -44,26 +44,26 @@ public final class PoundCfgWriter {
     appendLine(0, "End");
   }
 
-  private void appendService(int depth, Service service, String path) {
-    appendLine(depth, service.name().isEmpty() ? "Service" : "Service \"" + service.name() + "\"");
-    appendLine(depth + 1, "URL \"^" + path + "\"");
+  private void appendService(int indentLevel, Service service, String urlPrefix) {
+    appendLine(indentLevel, service.name().isEmpty() ? "Service" : "Service \"" + service.name() + "\"");
+    appendLine(indentLevel + 1, "URL \"^" + urlPrefix + "\"");
     if (service.type() != SimulatorSessionType.NONE) {
-      appendLine(depth + 1, "Session");
-      appendLine(depth + 2, "Type " + service.type().name().toUpperCase(Locale.ROOT));
+      appendLine(indentLevel + 1, "Session");
+      appendLine(indentLevel + 2, "Type " + service.type().name().toUpperCase(Locale.ROOT));
       if (service.type().needsId()) {
-        appendLine(depth + 2, "ID \"" + service.id() + "\"");
+        appendLine(indentLevel + 2, "ID \"" + service.id() + "\"");
       }
-      appendLine(depth + 2, "TTL " + service.ttlSeconds());
-      appendLine(depth + 1, "End");
+      appendLine(indentLevel + 2, "TTL " + service.ttlSeconds());
+      appendLine(indentLevel + 1, "End");
     }
     for (Backend backend : service.backends()) {
-      appendBackend(depth + 1, "BackEnd", backend);
+      appendBackend(indentLevel + 1, "BackEnd", backend);
     }
     Backend emergency = service.emergency();
     if (emergency != null) {
-      appendBackend(depth + 1, "Emergency", emergency);
+      appendBackend(indentLevel + 1, "Emergency", emergency);
     }
-    appendLine(depth, "End");
+    appendLine(indentLevel, "End");
   }
 
   private void appendBackend(int depth, String blockKeyword, Backend backend) {

@@ -89,7 +89,7 @@ final class PoundSessionHashTable {
    * existed.
    */
   boolean put(SessionEntry entry) {
-    if (scaledEntriesPerBucket() >= SPLIT_LOAD) {
+    if (fixedPointLoadFactor() >= SPLIT_LOAD) {
       grow();
     }
     int bucket = bucketOf(entry.hash);
@@ -124,7 +124,7 @@ final class PoundSessionHashTable {
           before.next = e.next;
         }
         size--;
-        if (inUse > MIN_BUCKETS && scaledEntriesPerBucket() <= mergeLoad) {
+        if (inUse > MIN_BUCKETS && fixedPointLoadFactor() <= mergeLoad) {
           shrink();
         }
         return e;
@@ -160,7 +160,7 @@ final class PoundSessionHashTable {
     }
   }
 
-  private long scaledEntriesPerBucket() {
+  private long fixedPointLoadFactor() {
     return (long) size * LOAD_UNIT / inUse;
   }
 

@@ -71,8 +71,8 @@ final class ReceiveBuffer {
     end += count;
   }
 
-  private byte[] allocateLargerBuffer(int needed) {
-    return new byte[Math.max(2 * bytes.length, needed)];
+  private byte[] allocateLargerBuffer(int minCapacity) {
+    return new byte[Math.max(2 * bytes.length, minCapacity)];
   }
 
   /** Discards all buffered bytes, as Pound does when any connection closes. */

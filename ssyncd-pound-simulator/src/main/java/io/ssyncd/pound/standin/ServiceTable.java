@@ -183,8 +183,8 @@ final class ServiceTable {
   /**
    * Disables or enables a backend for new sessions. Existing sessions stay and no event is sent.
    */
-  synchronized void setBackendDisabled(int backend, boolean value) {
-    disabled[backend] = value;
+  synchronized void setBackendDisabled(int backend, boolean isDisabled) {
+    disabled[backend] = isDisabled;
   }
 
   /** Deletes the sessions that have been idle for longer than the TTL, and returns their number. */
@@ -223,9 +223,9 @@ final class ServiceTable {
     return all;
   }
 
-  private void sendEvent(int action, SessionEntry e) {
+  private void sendEvent(int action, SessionEntry entry) {
     eventSender.sendEvent(
-        action, listener, service, backendIndex(e), e.key, backendAddress(e), e.lastAccess);
+        action, listener, service, backendIndex(entry), entry.key, backendAddress(entry), entry.lastAccess);
   }
 
   private static int backendIndex(SessionEntry entry) {

@@ -111,7 +111,7 @@ final class SimulatedPoundWorker implements Closeable {
         stream.isSendBlocked(),
         stream.sentFrameCount(),
         handler.dumpRequestCount(),
-        handler.writeCount(),
+        handler.storedSessionCount(),
         handler.droppedWriteFrameCount(),
         handler.ignoredFrameCount());
   }

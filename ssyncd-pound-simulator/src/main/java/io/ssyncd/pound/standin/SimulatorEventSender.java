@@ -22,6 +22,6 @@ interface SimulatorEventSender {
       int service,
       int backend,
       byte[] key,
-      String content,
+      String backendAddress,
       long lastAccess);
 }

@@ -35,7 +35,7 @@ final class SimulatorRequestHandler {
   private void sendDump() {
     dumps.increment();
     stream.setSubscribed(true);
-    for (ServiceTable service : tables.listenerServices()) {
+    for (ServiceTable service : tables.servicesOfAllListeners()) {
       for (Session s : service.sessions()) {
         stream.sendEvent(
             SimulatorEventSender.ADD,
@@ -101,7 +101,7 @@ final class SimulatorRequestHandler {
   }
 
   /** Returns the number of sessions stored by WRITE frames. */
-  long writeCount() {
+  long storedSessionCount() {
     return writes.sum();
   }
 

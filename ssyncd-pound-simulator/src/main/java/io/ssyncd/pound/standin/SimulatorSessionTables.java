@@ -57,7 +57,7 @@ final class SimulatorSessionTables {
    * Returns the services of all listeners in the order in which Pound dumps them. Global services,
    * which are outside any listener, are excluded.
    */
-  List<ServiceTable> listenerServices() {
+  List<ServiceTable> servicesOfAllListeners() {
     List<ServiceTable> all = new ArrayList<>();
     listeners.forEach(all::addAll);
     return all;
@@ -65,7 +65,7 @@ final class SimulatorSessionTables {
 
   /** Returns the services of all listeners, followed by the global services. */
   List<ServiceTable> allServices() {
-    List<ServiceTable> all = listenerServices();
+    List<ServiceTable> all = servicesOfAllListeners();
     all.addAll(globals);
     return all;
   }
@@ -77,7 +77,7 @@ final class SimulatorSessionTables {
   /** Returns the sessions in dump order, without those of global services. */
   List<Session> sessions() {
     List<Session> all = new ArrayList<>();
-    for (ServiceTable service : listenerServices()) {
+    for (ServiceTable service : servicesOfAllListeners()) {
       all.addAll(service.sessions());
     }
     return all;

@@ -28,7 +28,7 @@ final class SimulatorTrafficGenerator {
       throw new IllegalArgumentException("fewer than one key");
     }
     this.services =
-        tables.listenerServices().stream()
+        tables.servicesOfAllListeners().stream()
             .filter(
                 s -> s.config().type() != SimulatorSessionType.NONE && s.config().ttlSeconds() >= 0)
             .toList();

@@ -94,10 +94,10 @@ final class SyncServer implements Closeable {
    * Stops or resumes reading, to simulate a busy Pound. New connections queue up to the listen
    * backlog.
    */
-  void setStalled(boolean value) {
+  void setStalled(boolean shouldStall) {
     stallLock.lock();
     try {
-      stalled = value;
+      stalled = shouldStall;
       resumed.signalAll();
     } finally {
       stallLock.unlock();
@@ -106,7 +106,7 @@ final class SyncServer implements Closeable {
 
   /** Stops reading from the socket after the given number of further session writes. */
   void stallAfterWrites(long additionalWrites) {
-    stallAt = handler.writeCount() + additionalWrites;
+    stallAt = handler.storedSessionCount() + additionalWrites;
   }
 
   private void run() {
@@ -193,7 +193,7 @@ final class SyncServer implements Closeable {
     }
     buffer.append(received.flip());
     for (Request r = buffer.next(); r != null && !closed; r = buffer.next()) {
-      if (handler.writeCount() >= stallAt) {
+      if (handler.storedSessionCount() >= stallAt) {
         stallAt = Long.MAX_VALUE;
         setStalled(true);
         waitWhileStalled();
@@ -227,11 +227,11 @@ final class SyncServer implements Closeable {
     setStalled(false);
     selector.wakeup();
     if (Thread.currentThread() != thread) {
-      awaitReceivingThread();
+      awaitServerThreadExit();
     }
   }
 
-  private void awaitReceivingThread() {
+  private void awaitServerThreadExit() {
     try {
       thread.join();
     } catch (InterruptedException e) {

@@ -70,8 +70,8 @@ final class SyncStream implements SimulatorEventSender {
    * client enables sending. Sending is suspended while the simulator handles a WRITE frame, which
    * stores a session.
    */
-  void setSubscribed(boolean value) {
-    listening = value;
+  void setSubscribed(boolean isSubscribed) {
+    listening = isSubscribed;
   }
 
   boolean isClientSubscribedToEvents() {
@@ -155,11 +155,11 @@ final class SyncStream implements SimulatorEventSender {
     }
   }
 
-  private void sendEncodedFrame(SocketChannel to) {
+  private void sendEncodedFrame(SocketChannel connection) {
     try {
       int pause = 20_000;
       while (frame.hasRemaining() && !stopped) {
-        if (to.write(frame) == 0) {
+        if (connection.write(frame) == 0) {
           blocked = true;
           LockSupport.parkNanos(this, pause);
           pause = Math.min(MAX_PAUSE_NANOS, 2 * pause);
@@ -170,7 +170,7 @@ final class SyncStream implements SimulatorEventSender {
       // Reproduce a Pound bug: after a send error such as EPIPE, Pound never sends session events
       // again.
       disabledBySendFailure = !stopped;
-      closeAfterFailure(to);
+      closeAfterFailure(connection);
     } finally {
       blocked = false;
     }

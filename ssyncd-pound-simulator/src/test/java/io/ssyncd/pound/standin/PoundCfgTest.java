@@ -133,7 +133,7 @@ class PoundCfgTest {
   }
 
   @Test
-  void farmSpecAssignsUniqueAddressToEachBackend() throws PoundCfgException {
+  void farmBuiltFromShorthandStringGivesEachBackendItsOwnAddress() throws PoundCfgException {
     Farm farm = Farm.ofSpec("f1", "2x300,3x60/1x5");
 
     assertThat(farm.listeners()).hasSize(2);

@@ -199,7 +199,7 @@ class PoundSimulatorTest {
   }
 
   @Test
-  void sessionsOfGlobalServiceAreStreamedButNotDumped() throws IOException {
+  void globalServiceSendsSessionEventsButIsOmittedFromSessionDump() throws IOException {
     Farm farm =
         new Farm(
             "f1",

@@ -78,7 +78,7 @@ class ReceiveBufferTest {
 
   @ParameterizedTest
   @ValueSource(ints = {5, 6, 20, 30, 42})
-  void crashesOnPartialFrameWhoseLengthFieldIsTooSmall(int at) {
+  void simulatedPoundCrashesOnPartialFrameWithTooSmallLengthField(int at) {
     byte[] frame = withByte(WRITE, 3, 5);
 
     assertThatThrownBy(() -> appendAndParse(Arrays.copyOf(frame, at)))
@@ -88,7 +88,7 @@ class ReceiveBufferTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0x80, 0xab, 0xff})
-  void crashesOnPartialFrameWhenLengthByteExceeds127(int low) {
+  void simulatedPoundCrashesOnPartialFrameWithLengthByteOver127(int low) {
     assertThatThrownBy(() -> appendAndParse(Arrays.copyOf(withByte(WRITE, 3, low), 30)))
         .isInstanceOf(PoundCrashException.class);
     assertThatThrownBy(

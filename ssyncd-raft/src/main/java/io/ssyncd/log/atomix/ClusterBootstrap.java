@@ -134,7 +134,7 @@ final class ClusterBootstrap {
         responses.remove(respondingMember);
       } else {
         responses.put(respondingMember, ClusterInfo.decode(bytes));
-        joinClusterOrFormIfQuorumResponded();
+        tryToJoinOrFormCluster();
       }
     } catch (IllegalArgumentException e) {
       log.warn("Ignoring an invalid response from {}: {}.", respondingMember, e.getMessage());
@@ -143,10 +143,10 @@ final class ClusterBootstrap {
     }
   }
 
-  private void joinClusterOrFormIfQuorumResponded() {
+  private void tryToJoinOrFormCluster() {
     ClusterInfo newestInfo =
         responses.values().stream()
-            .filter(ClusterInfo::formed)
+            .filter(ClusterInfo::isClusterFormed)
             .max(Comparator.comparing((ClusterInfo one) -> one.configuration().index()))
             .orElse(null);
     if (newestInfo != null) {

@@ -72,13 +72,13 @@ final class ClusterStatus {
         hasQuorum(view));
   }
 
-  private boolean hasQuorum(RaftRoleLeaderAndTerm view) {
+  private boolean hasQuorum(RaftRoleLeaderAndTerm raftState) {
     Duration window = config.electionTimeout().multipliedBy(QUORUM_TIMEOUTS);
-    String leader = view.leader();
-    if (leader == null || !lastContact.hasCommittedWithin(view.term(), maxCommitAge)) {
+    String leader = raftState.leader();
+    if (leader == null || !lastContact.hasLeaderCommittedWithin(raftState.term(), maxCommitAge)) {
       return false;
     }
-    if (view.role() != Role.LEADER) {
+    if (raftState.role() != Role.LEADER) {
       return lastContact.hadContactWithin(leader, window);
     }
     return lastContact.hadQuorumContactWithin(raftServer.voters(), config.member(), window);
@@ -103,16 +103,16 @@ final class ClusterStatus {
   }
 
   private LogMember toLogMember(
-      String name, LogConfig.MemberAddress address, boolean voter, RaftRoleLeaderAndTerm view) {
+      String name, LogConfig.MemberAddress address, boolean voter, RaftRoleLeaderAndTerm raftState) {
     boolean self = name.equals(config.member());
     RaftPeer peer = peers.peer(name);
-    Role remoteRole = name.equals(view.leader()) ? Role.LEADER : Role.FOLLOWER;
+    Role remoteRole = name.equals(raftState.leader()) ? Role.LEADER : Role.FOLLOWER;
     return new LogMember(
         name,
         address.text(),
         address.witness(),
         voter,
-        self ? view.role() : remoteRole,
+        self ? raftState.role() : remoteRole,
         self || peers.isReachable(name),
         self ? ClockOffset.NONE : peers.clockOffset(name),
         self ? peers.ownStatusMessage() : peer == null ? null : peer.statusMessage());

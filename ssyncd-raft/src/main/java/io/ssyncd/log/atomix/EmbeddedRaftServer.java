@@ -228,14 +228,14 @@ final class EmbeddedRaftServer {
         new PeriodicRaftTasks(guards.counters().failedTicks)
             .add("check the commit index", commits::advanceCommitIndex)
             .add("update the cluster view", this::refreshRoleLeaderAndTerm)
-            .add("check that a leader exists", liveness::recoverFromStalls)
+            .add("check that a leader exists", liveness::recoverStalledElectionOrReplication)
             .add("check the leader's quorum", () -> quorum.stepDownIfQuorumLost(System.nanoTime()))
-            .add("update the log readers", readers::closeReplacedReaders)
+            .add("update the log readers", readers::closeReplacedLogReaders)
             .add(
                 "advance the leader's log reader",
                 () -> IdleLogReaderAdvancer.advanceTowardsLogEnd(context))
             .add("take snapshots", snapshots::finishPendingSnapshotOrStartIfDue)
-            .add("apply membership changes", reconfiguration::startNextStepIfIdleLeader)
+            .add("apply membership changes", reconfiguration::advanceReconfigurationIfLeader)
             .add("record acknowledged entries", this::storeAcknowledgedIndexIfFsyncDisabled);
   }
 
@@ -374,8 +374,8 @@ final class EmbeddedRaftServer {
   /**
    * Requests a snapshot regardless of the log's size, see {@link SnapshotTaker#requestSnapshot}.
    */
-  CompletableFuture<Void> takeSnapshot(Runnable appendNoOp) {
-    return snapshots.requestSnapshot(appendNoOp);
+  CompletableFuture<Void> takeSnapshot(Runnable noOpEntryAppender) {
+    return snapshots.requestSnapshot(noOpEntryAppender);
   }
 
   /**

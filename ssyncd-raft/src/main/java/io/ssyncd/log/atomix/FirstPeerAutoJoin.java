@@ -217,7 +217,7 @@ final class FirstPeerAutoJoin implements JoinService {
     return name;
   }
 
-  private Introduced buildResponse(Introduced.Code code, String name, String text) {
-    return new Introduced(code, config.cluster(), name, membership.memberList().members(), text);
+  private Introduced buildResponse(Introduced.Code code, String requesterName, String rejectionReason) {
+    return new Introduced(code, config.cluster(), requesterName, membership.memberList().members(), rejectionReason);
   }
 }

@@ -173,9 +173,9 @@ final class LocalRaftMember {
     changeClient = new MemberChangeClient(config, this, transport);
   }
 
-  private void onMembersChanged(MemberList roster) {
+  private void onMembersChanged(MemberList newMembers) {
     Map<String, TransportIdentity.MemberEndpoint> endpoints = new HashMap<>();
-    roster
+    newMembers
         .members()
         .forEach(
             (name, at) ->
@@ -289,11 +289,11 @@ final class LocalRaftMember {
         + "` on a current member";
   }
 
-  private void onRoleLeaderOrTermChanged(RaftRoleLeaderAndTerm view) {
-    lastView = view;
+  private void onRoleLeaderOrTermChanged(RaftRoleLeaderAndTerm raftState) {
+    lastView = raftState;
     proposals.onLeaderChanged();
-    leaderChangeLogger.logIfLeaderChanged(view);
-    listenerNotifier.onRoleLeaderOrTermChanged(view);
+    leaderChangeLogger.logIfLeaderChanged(raftState);
+    listenerNotifier.onRoleLeaderOrTermChanged(raftState);
   }
 
   /**
@@ -400,9 +400,9 @@ final class LocalRaftMember {
     log.info("{} stopped: {}.", config.member(), reason);
   }
 
-  private static ScheduledExecutorService newSingleThreadScheduler(String name) {
+  private static ScheduledExecutorService newSingleThreadScheduler(String threadName) {
     ScheduledThreadPoolExecutor thread =
-        new ScheduledThreadPoolExecutor(1, Threads.daemonFactory(name));
+        new ScheduledThreadPoolExecutor(1, Threads.daemonFactory(threadName));
     thread.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
     thread.setContinueExistingPeriodicTasksAfterShutdownPolicy(false);
     thread.setRemoveOnCancelPolicy(true);

@@ -144,10 +144,10 @@ final class MemberChangeClient {
     switch (result.code()) {
       case DONE -> pending.done().complete(null);
       case REFUSED ->
-          pending.done().completeExceptionally(new IllegalArgumentException(result.text()));
+          pending.done().completeExceptionally(new IllegalArgumentException(result.failureReason()));
       case UNAVAILABLE ->
-          pending.done().completeExceptionally(new LogUnavailableException(result.text()));
-      case ELSEWHERE -> scheduleRetry(pending, result.text());
+          pending.done().completeExceptionally(new LogUnavailableException(result.failureReason()));
+      case ELSEWHERE -> scheduleRetry(pending, result.failureReason());
     }
   }
 

@@ -70,7 +70,7 @@ final class RaftMemberFactory {
       if (config.pairing().filter(LogConfig.Pairing::alone).isPresent()) {
         ForceNewCluster.rewriteMembership(config, last);
       }
-      return open(ledgers, new LogEndTracker(ledgers.acks().term(), last), machine, listener);
+      return open(ledgers, new LogEndTracker(ledgers.acks().acknowledgedTerm(), last), machine, listener);
     } catch (LogRefusedException | RuntimeException e) {
       ledgers.close();
       throw e;
@@ -95,10 +95,10 @@ final class RaftMemberFactory {
   private static void requireFreeSpace(FreeSpace space) throws LogRefusedException {
     try {
       FreeSpace.Measurement measurement = space.measure();
-      if (measurement.state() == FreeSpace.FreeSpaceLevel.BELOW_MINIMUM) {
+      if (measurement.level() == FreeSpace.FreeSpaceLevel.BELOW_MINIMUM) {
         throw new LogRefusedException(
             "Cannot start because "
-                + space.describeFreeAndRequiredSpace(measurement.bytes())
+                + space.describeFreeAndRequiredSpace(measurement.freeBytes())
                 + ". Free some disk space or lower cluster.min-free, then start ssyncd again.");
       }
     } catch (IOException e) {
@@ -108,7 +108,7 @@ final class RaftMemberFactory {
   }
 
   private LocalRaftMember open(
-      VoteAndAckFiles ledgers,
+      VoteAndAckFiles voteAndAckFiles,
       LogEndTracker logEndTracker,
       StateMachine machine,
       LogListener listener)
@@ -116,7 +116,7 @@ final class RaftMemberFactory {
     Transport transport = startTransport();
     try {
       return new LocalRaftMember(
-          config, tuning, transport, disk, ledgers, logEndTracker, machine, listener);
+          config, tuning, transport, disk, voteAndAckFiles, logEndTracker, machine, listener);
     } catch (RuntimeException e) {
       transport.stop(STOP_TIMEOUT);
       throw new LogRefusedException(

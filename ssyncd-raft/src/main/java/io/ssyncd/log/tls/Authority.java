@@ -222,19 +222,19 @@ public final class Authority {
   }
 
   private static void writeCertificateAndKeyFiles(
-      Path directory, String name, String keyName, CertificateAndKey generated) throws IOException {
+      Path directory, String certificateFileName, String keyFileName, CertificateAndKey generated) throws IOException {
     if (!Files.isDirectory(directory)) {
       Files.createDirectories(
           directory,
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
     createFileWithMode(
-        directory.resolve(keyName),
+        directory.resolve(keyFileName),
         PRIVATE_MODE,
         Pem.encode("PRIVATE KEY", generated.key.getEncoded()));
     try {
       createFileWithMode(
-          directory.resolve(name),
+          directory.resolve(certificateFileName),
           PUBLIC_MODE,
           Pem.encode("CERTIFICATE", generated.certificate.getEncoded()));
     } catch (CertificateException e) {

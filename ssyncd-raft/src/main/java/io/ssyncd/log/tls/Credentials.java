@@ -143,13 +143,13 @@ public record Credentials(
     }
   }
 
-  private static String describeNameMismatch(MemberName certified, MemberName own) {
-    if (certified.cluster().equals(own.cluster())) {
+  private static String describeNameMismatch(MemberName nameInCertificate, MemberName configuredName) {
+    if (nameInCertificate.cluster().equals(configuredName.cluster())) {
       return "the certificate is for %s, but this member is %s; install this member's own certificate"
-          .formatted(certified, own);
+          .formatted(nameInCertificate, configuredName);
     }
     return "the certificate is for cluster %s, but cluster.name is %s; change cluster.name, or create certificates with `ssyncd tls init --cluster %s`"
-        .formatted(certified.cluster(), own.cluster(), own.cluster());
+        .formatted(nameInCertificate.cluster(), configuredName.cluster(), configuredName.cluster());
   }
 
   private static byte[] readTlsFile(Part fileRole, Path file) throws CredentialsException {

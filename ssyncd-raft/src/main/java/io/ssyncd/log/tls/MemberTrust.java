@@ -45,8 +45,8 @@ final class MemberTrust extends X509ExtendedTrustManager {
     }
   }
 
-  private static X509ExtendedTrustManager findExtendedTrustManager(TrustManager[] all) {
-    for (TrustManager each : all) {
+  private static X509ExtendedTrustManager findExtendedTrustManager(TrustManager[] trustManagers) {
+    for (TrustManager each : trustManagers) {
       if (each instanceof X509ExtendedTrustManager found) {
         return found;
       }

@@ -33,10 +33,10 @@ final class Pem {
   private Pem() {}
 
   /** Parses all certificates in a PEM file, in file order. */
-  static List<X509Certificate> parseCertificates(byte[] file) throws CertificateException {
+  static List<X509Certificate> parseCertificates(byte[] pemBytes) throws CertificateException {
     CertificateFactory x509 = CertificateFactory.getInstance("X.509");
     List<X509Certificate> all = new ArrayList<>();
-    Matcher blocks = CERTIFICATE.matcher(new String(file, StandardCharsets.ISO_8859_1));
+    Matcher blocks = CERTIFICATE.matcher(new String(pemBytes, StandardCharsets.ISO_8859_1));
     while (blocks.find()) {
       Certificate one;
       try {
@@ -58,9 +58,9 @@ final class Pem {
    *
    * @param publicKey the matching certificate's public key, which determines the algorithm
    */
-  static PrivateKey parsePrivateKey(byte[] file, PublicKey publicKey)
+  static PrivateKey parsePrivateKey(byte[] pemBytes, PublicKey publicKey)
       throws GeneralSecurityException {
-    Matcher block = KEY.matcher(new String(file, StandardCharsets.ISO_8859_1));
+    Matcher block = KEY.matcher(new String(pemBytes, StandardCharsets.ISO_8859_1));
     if (!block.find()) {
       throw new InvalidKeySpecException("the file contains no PEM private key");
     }

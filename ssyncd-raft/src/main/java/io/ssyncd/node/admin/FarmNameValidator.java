@@ -75,8 +75,8 @@ public final class FarmNameValidator {
     return all;
   }
 
-  private static UnknownFarmException unknownFarmError(Feed farm, Collection<Feed> known) {
-    String names = known.stream().map(Feed::name).collect(Collectors.joining(", "));
+  private static UnknownFarmException unknownFarmError(Feed farm, Collection<Feed> knownFarms) {
+    String names = knownFarms.stream().map(Feed::name).collect(Collectors.joining(", "));
     return new UnknownFarmException(
         "Farm "
             + farm.name()

@@ -167,18 +167,18 @@ public final class LocalClearApplier implements TableListener {
             });
   }
 
-  private void updateClearFailureWarning(LocalFeed local, @Nullable Throwable error) {
+  private void updateClearFailureWarning(LocalFeed localFeed, @Nullable Throwable error) {
     if (error == null) {
-      failures.remove(local.feed());
+      failures.remove(localFeed.feed());
       return;
     }
     Throwable cause = FailureCause.unwrap(error);
     String text =
-        local.feed()
+        localFeed.feed()
             + ": Cleared or purged records could not be removed from this host ("
             + FailureCause.messageOf(cause)
             + "). Repeat the command.";
-    failures.put(local.feed(), WarningCatalogue.CLEAR_FAILED.createWarning(text));
+    failures.put(localFeed.feed(), WarningCatalogue.CLEAR_FAILED.createWarning(text));
     if (cause instanceof IOException) {
       log.warn(text);
     } else {

@@ -127,7 +127,7 @@ public final class OperatorWriteExecutor {
     WriteOrder.Fence fence = abortConditionFor(reportBuilder.request());
     boolean wrote = false;
     for (LocalFeed target : targets) {
-      if (isRefusedBecauseProxyIsReplicating(target, reportBuilder.request())) {
+      if (mustRefuseWriteWhileIngesting(target, reportBuilder.request())) {
         reportBuilder.addWriteRefusedDuringIngestError(target.feed());
       } else {
         wrote |= write(target, fence, reportBuilder);
@@ -173,7 +173,7 @@ public final class OperatorWriteExecutor {
     return leaderTerm == null || request.lastKnown() ? WriteOrder.Fence.NONE : leaderTerm;
   }
 
-  private static boolean isRefusedBecauseProxyIsReplicating(LocalFeed local, WriteRequest request) {
+  private static boolean mustRefuseWriteWhileIngesting(LocalFeed local, WriteRequest request) {
     return local.feed().kind().isProxy()
         && local.source().isIngesting()
         && !request.force()
@@ -219,8 +219,8 @@ public final class OperatorWriteExecutor {
    * Returns the position of a record kind in {@code order}, the order in which a new leader
    * restores records. Kinds that are not listed sort last.
    */
-  private static int positionInWriteSequence(List<Kind> order, Kind kind) {
-    return order.contains(kind) ? order.indexOf(kind) : order.size() + kind.ordinal();
+  private static int positionInWriteSequence(List<Kind> promotionOrder, Kind kind) {
+    return promotionOrder.contains(kind) ? promotionOrder.indexOf(kind) : promotionOrder.size() + kind.ordinal();
   }
 
   private boolean awaitReadBarrier(WriteReportBuilder reportBuilder) throws InterruptedException {
@@ -240,9 +240,9 @@ public final class OperatorWriteExecutor {
    * Writes the replicated records to one Pound proxy or group of kernel tables, and returns whether
    * the write completed. A dry run only reports what would change.
    */
-  private boolean write(LocalFeed local, WriteOrder.Fence fence, WriteReportBuilder reportBuilder)
+  private boolean write(LocalFeed local, WriteOrder.Fence abortCondition, WriteReportBuilder reportBuilder)
       throws InterruptedException {
-    WriteOrder order = WriteOrder.ofRequest(table, reportBuilder.request(), fence);
+    WriteOrder order = WriteOrder.ofRequest(table, reportBuilder.request(), abortCondition);
     CancellableTask<List<ScopeReport>> write =
         local.writer().write(order, FeedWriter.WriteTrigger.OPERATOR);
     try {

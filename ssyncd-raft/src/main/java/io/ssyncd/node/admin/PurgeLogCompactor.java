@@ -47,17 +47,17 @@ public final class PurgeLogCompactor implements TableListener {
     }
   }
 
-  private void onSnapshotFinished(long index, @Nullable Throwable error) {
+  private void onSnapshotFinished(long purgeIndex, @Nullable Throwable error) {
     if (error == null) {
-      compactedIndex.accumulateAndGet(index, Math::max);
+      compactedIndex.accumulateAndGet(purgeIndex, Math::max);
       log.info(
           "The Raft log segments no longer contain the records that were purged up to entry {}.",
-          index);
+          purgeIndex);
     } else {
       log.warn(
           "The snapshot after the purge at entry {} failed. The Raft log segments may contain"
               + " purged records until the next snapshot. Cause: {}",
-          index,
+          purgeIndex,
           FailureCause.messageOf(FailureCause.unwrap(error)));
     }
   }

@@ -157,9 +157,9 @@ public final class SnapshotSaveRestore {
   }
 
   /** Commits one restore step. Steps are idempotent, so a duplicate commit is harmless. */
-  private Committed commitRestoreStep(UUID request, RestoreStep step)
+  private Committed commitRestoreStep(UUID restoreId, RestoreStep step)
       throws LogUnavailableException, InterruptedException {
-    return proposer.commit(EntryCodec.encode(new Entry.Restore(request, step)), COMMIT_TIMEOUT);
+    return proposer.commit(EntryCodec.encode(new Entry.Restore(restoreId, step)), COMMIT_TIMEOUT);
   }
 
   /** The state of one running snapshot restore. */

@@ -97,8 +97,8 @@ final class WriteReportBuilder {
     return snapshotAtMs == 0 ? known : Math.max(known, System.currentTimeMillis() - snapshotAtMs);
   }
 
-  void addScopeReports(List<ScopeReport> more) {
-    reports.addAll(more);
+  void addScopeReports(List<ScopeReport> newReports) {
+    reports.addAll(newReports);
   }
 
   /** Records an error that prevented all or part of a write. */

@@ -96,11 +96,11 @@ public final class CancellableTask<T> implements Runnable {
         value = work.call();
       } finally {
         cpuNanos = threadCpuNanos() - before;
-        detachThread();
+        releaseThreadAndClearInterrupt();
       }
       completion.complete(value);
     } catch (Exception | Error e) {
-      completion.completeExceptionally(convertInterruptToTimeoutIfTimedOut(e));
+      completion.completeExceptionally(toTimeoutExceptionIfTimedOut(e));
     }
   }
 
@@ -115,12 +115,12 @@ public final class CancellableTask<T> implements Runnable {
    * Clears the thread's interrupt flag, so that a late cancellation does not interrupt the next
    * task.
    */
-  private synchronized void detachThread() {
+  private synchronized void releaseThreadAndClearInterrupt() {
     runner = null;
     boolean unused = Thread.interrupted();
   }
 
-  private synchronized Throwable convertInterruptToTimeoutIfTimedOut(Throwable e) {
+  private synchronized Throwable toTimeoutExceptionIfTimedOut(Throwable e) {
     return timeoutReason != null && e instanceof InterruptedException
         ? new TimeoutException(timeoutReason + ": " + FailureCause.messageOf(e))
         : e;

@@ -216,10 +216,10 @@ public final class DataDirectory implements AutoCloseable {
   /**
    * Saves when this member was last up to date, and checks that the directory still exists.
    *
-   * @param atMs the time in Unix milliseconds
-   * @param index the applied log index at that time
+   * @param upToDateAtMs the time in Unix milliseconds
+   * @param appliedIndex the applied log index at that time
    */
-  void saveUpToDatePosition(long atMs, long index) {
+  void saveUpToDatePosition(long upToDateAtMs, long appliedIndex) {
     warnIfDirectoryRemovedOrReplaced();
     Path file = directory.resolve("current");
     Path next = directory.resolve("current.next");
@@ -227,9 +227,9 @@ public final class DataDirectory implements AutoCloseable {
       AtomicFile.replace(
           file,
           next,
-          (index + "\n").getBytes(StandardCharsets.UTF_8),
+          (appliedIndex + "\n").getBytes(StandardCharsets.UTF_8),
           AtomicFile.FsyncMode.NONE,
-          () -> Files.setLastModifiedTime(next, FileTime.fromMillis(atMs)));
+          () -> Files.setLastModifiedTime(next, FileTime.fromMillis(upToDateAtMs)));
     } catch (IOException e) {
       log.debug("Cannot write {}.", file, e);
     }

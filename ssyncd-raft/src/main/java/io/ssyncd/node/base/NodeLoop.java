@@ -60,11 +60,11 @@ public final class NodeLoop implements Executor, AutoCloseable {
    * Runs a task immediately and then repeatedly with a fixed delay. Logging of repeated failures is
    * rate-limited.
    */
-  public void scheduleRepeating(Duration pause, Runnable task) {
+  public void scheduleRepeating(Duration delayBetweenRuns, Runnable task) {
     RepeatedFailure failure = new RepeatedFailure();
     var unused =
         executor.scheduleWithFixedDelay(
-            () -> runAndLogFailure(task, failure), 0, pause.toNanos(), TimeUnit.NANOSECONDS);
+            () -> runAndLogFailure(task, failure), 0, delayBetweenRuns.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   /** Rejects new tasks and cancels the timers, without waiting for the running task. */
@@ -87,13 +87,13 @@ public final class NodeLoop implements Executor, AutoCloseable {
     runAndLogFailure(task, new RepeatedFailure());
   }
 
-  private static void runAndLogFailure(Runnable task, RepeatedFailure failure) {
+  private static void runAndLogFailure(Runnable task, RepeatedFailure failureLogLimiter) {
     try {
       task.run();
     } catch (RuntimeException | Error e) {
       // Catch Error too, because the executor would swallow it and silently cancel a repeating
       // task.
-      long times = failure.toSay(System.nanoTime());
+      long times = failureLogLimiter.toSay(System.nanoTime());
       if (times > 0) {
         log.error(
             "Internal error in a background task ({} occurrences since the last report).",

@@ -149,14 +149,14 @@ public final class Proposer implements AutoCloseable {
     }
   }
 
-  private CompletableFuture<Committed> startProposal(PendingProposal attempt) {
-    pendingProposals.add(attempt);
-    var unused = attempt.done.whenComplete((committed, error) -> pendingProposals.remove(attempt));
+  private CompletableFuture<Committed> startProposal(PendingProposal proposal) {
+    pendingProposals.add(proposal);
+    var unused = proposal.done.whenComplete((committed, error) -> pendingProposals.remove(proposal));
     if (closed) {
-      attempt.failWithShutdown();
+      proposal.failWithShutdown();
     }
-    attempt.propose();
-    return attempt.done;
+    proposal.propose();
+    return proposal.done;
   }
 
   /** Fails all pending and future proposals that use retries. */

@@ -27,12 +27,12 @@ public final class ReplicaFreshness {
   /**
    * Marks the replica as up to date if there is a quorum and all committed entries are applied.
    *
-   * @param tableIndex the last log index applied to the replicated state
+   * @param stateMachineIndex the last log index applied to the replicated state
    */
-  public void recordIfUpToDate(LogStatus status, long tableIndex) {
+  public void recordIfUpToDate(LogStatus status, long stateMachineIndex) {
     if (status.quorum() && status.appliedIndex() >= status.commitIndex()) {
       upToDateAtMs = System.currentTimeMillis();
-      index = tableIndex;
+      index = stateMachineIndex;
     }
   }
 

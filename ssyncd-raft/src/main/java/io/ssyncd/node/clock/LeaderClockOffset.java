@@ -113,12 +113,12 @@ public final class LeaderClockOffset {
   /**
    * Updates the estimated offset to the leader's clock.
    *
-   * @param localWallOffsetMs how far this host's wall clock is ahead of its monotonic clock. The
+   * @param wallMinusMonotonicMs how far this host's wall clock is ahead of its monotonic clock. The
    *     caller measures this once, because a thread pause between two measurements would look like
    *     a clock offset.
    */
   private void update(
-      List<ClusterMemberView.MemberInfo> members, String self, long localWallOffsetMs) {
+      List<ClusterMemberView.MemberInfo> members, String self, long wallMinusMonotonicMs) {
     for (ClusterMemberView.MemberInfo each : members) {
       MemberStatusMessage statusMessage = each.statusMessage();
       if (each.member().role() == Role.LEADER
@@ -129,7 +129,7 @@ public final class LeaderClockOffset {
           resetEstimateForLeader(each.member().name());
         }
         if (each.member().clock() != null) {
-          addMeasurement(each.member().clock(), localWallOffsetMs);
+          addMeasurement(each.member().clock(), wallMinusMonotonicMs);
         }
       }
     }
@@ -137,7 +137,7 @@ public final class LeaderClockOffset {
       setOffset(0);
       return;
     }
-    long ahead = aheadOfMonotonicMs - localWallOffsetMs;
+    long ahead = aheadOfMonotonicMs - wallMinusMonotonicMs;
     long slack = Math.max(MIN_CORRECTION.toMillis(), error.toMillis());
     long wanted = Math.abs(ahead) <= slack ? 0 : ahead;
     // Ignore small changes of the clock offset, because every new offset makes the next write
@@ -155,7 +155,7 @@ public final class LeaderClockOffset {
 
   private void addMeasurement(ClockOffset offset, long localWallOffsetMs) {
     long now = offset.ahead().toMillis() + localWallOffsetMs;
-    if (hasEstimate && isWorseEstimate(offset, now)) {
+    if (hasEstimate && isLessPreciseThanCurrentEstimate(offset, now)) {
       return;
     }
     if (hasEstimate
@@ -180,7 +180,7 @@ public final class LeaderClockOffset {
    * round-trip time would change the offset, and each new offset rewrites the timestamps of the
    * kernel entries.
    */
-  private boolean isWorseEstimate(ClockOffset offset, long measuredOffsetMs) {
+  private boolean isLessPreciseThanCurrentEstimate(ClockOffset offset, long measuredOffsetMs) {
     long maxDifferenceMs = error.plus(offset.error()).toMillis() + ROUNDING_ERROR_MS;
     return offset.error().compareTo(error) > 0
         && clock.steadyMillis() - measuredMs < ESTIMATE_RETENTION.toMillis()

@@ -51,8 +51,8 @@ public final class LocalTimeTableView implements TableView {
   }
 
   @Override
-  public OptionalLong dropWatermarkMs(Scope scope) {
-    OptionalLong at = table.dropWatermarkMs(scope);
+  public OptionalLong clearedOrPurgedAtMs(Scope scope) {
+    OptionalLong at = table.clearedOrPurgedAtMs(scope);
     return at.isEmpty() || scope.kind().isProxy()
         ? at
         : OptionalLong.of(at.getAsLong() + aheadOfClusterTimeMs(scope.kind()));
@@ -64,7 +64,7 @@ public final class LocalTimeTableView implements TableView {
    */
   private long aheadOfClusterTimeMs(Kind kind) {
     long ownMs =
-        clock.aheadOfClusterTimeMillis() + (kind.hasMonotonicTimes() ? clock.behindMillis() : 0);
+        clock.aheadOfClusterTimeMillis() + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
     long leadersMs = aheadMs.getAsLong();
     // ownMs is this host's deviation from the median of all members' clocks, with small deviations
     // rounded to zero. If ownMs is zero and the leader's clock is close to this host's, use the

@@ -25,37 +25,37 @@ sealed interface DiffRequest {
    * Returns the ID of the comparison. The Raft log entry at which both members copy their state for
    * the comparison has the same ID.
    */
-  UUID request();
+  UUID comparisonId();
 
   /**
    * Tells a member to copy its replicated state when it applies the Raft log entry that has this
    * comparison's ID. Both compared members thus copy their state at the same log index.
    */
-  record PrepareComparison(UUID request) implements DiffRequest {}
+  record PrepareComparison(UUID comparisonId) implements DiffRequest {}
 
   /**
    * Requests the record count and digest of each farm, table and map.
    *
    * @param offset the number of results already received
    */
-  record GetScopeDigests(UUID request, int offset) implements DiffRequest {}
+  record GetScopeDigests(UUID comparisonId, int offset) implements DiffRequest {}
 
   /** Requests the digests of the hash buckets of one farm, table or map. */
-  record GetBucketDigests(UUID request, Scope scope, int bucketCount) implements DiffRequest {}
+  record GetBucketDigests(UUID comparisonId, Scope scope, int bucketCount) implements DiffRequest {}
 
   /**
    * Requests the records of one hash bucket.
    *
    * @param offset the number of records already received
    */
-  record GetBucketRecords(UUID request, Scope scope, int bucketCount, int bucket, int offset)
+  record GetBucketRecords(UUID comparisonId, Scope scope, int bucketCount, int bucket, int offset)
       implements DiffRequest {}
 
   /**
    * Ends the comparison, so that the receiving member can discard the copy of its replicated state
    * that it made for the comparison.
    */
-  record EndComparison(UUID request) implements DiffRequest {}
+  record EndComparison(UUID comparisonId) implements DiffRequest {}
 
   /** Returns this request in wire format. */
   default byte[] encode() {
@@ -63,8 +63,8 @@ sealed interface DiffRequest {
     try (DataOutputStream to = new DataOutputStream(bytes)) {
       to.writeByte(VERSION);
       to.writeByte(typeCode());
-      to.writeLong(request().getMostSignificantBits());
-      to.writeLong(request().getLeastSignificantBits());
+      to.writeLong(comparisonId().getMostSignificantBits());
+      to.writeLong(comparisonId().getLeastSignificantBits());
       if (this instanceof GetScopeDigests summary) {
         to.writeInt(summary.offset());
       } else if (this instanceof GetBucketDigests buckets) {

@@ -57,15 +57,15 @@ final class DiffRequestHandler {
    */
   byte[] handle(DiffRequest request) throws IOException {
     if (request instanceof DiffRequest.PrepareComparison) {
-      return statusResponse(tables.tryScheduleStateCopy(request.request()) ? OK : BUSY);
+      return statusResponse(tables.tryScheduleStateCopy(request.comparisonId()) ? OK : BUSY);
     }
     if (request instanceof DiffRequest.EndComparison) {
-      tables.releaseComparison(request.request());
+      tables.releaseComparison(request.comparisonId());
       return statusResponse(OK);
     }
-    FrozenTable table = tables.find(request.request());
+    FrozenTable table = tables.find(request.comparisonId());
     if (table == null) {
-      return statusResponse(tables.isComparisonActive(request.request()) ? WAIT : GONE);
+      return statusResponse(tables.isComparisonActive(request.comparisonId()) ? WAIT : GONE);
     }
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream to = new DataOutputStream(bytes)) {

@@ -80,9 +80,9 @@ final class ReplicaComparison {
 
   /** One member's record count and digest for each farm, table and map at a log index. */
   private record MemberScopeDigests(
-      long index, String metadata, SortedMap<Scope, ScopeDigest> scopes) {}
+      long index, String metadata, SortedMap<Scope, ScopeDigest> digestsByScope) {}
 
-  private record ScopeDigest(long records, long digest) {
+  private record ScopeDigest(long recordCount, long digest) {
     private static final ScopeDigest NOTHING = new ScopeDigest(0, 0);
   }
 
@@ -94,17 +94,17 @@ final class ReplicaComparison {
     try {
       MemberScopeDigests one = fetchScopeDigests(first);
       MemberScopeDigests two = fetchScopeDigests(second);
-      SortedSet<Scope> all = new TreeSet<>(one.scopes().keySet());
-      all.addAll(two.scopes().keySet());
+      SortedSet<Scope> all = new TreeSet<>(one.digestsByScope().keySet());
+      all.addAll(two.digestsByScope().keySet());
       for (Scope scope : all) {
-        ScopeDigest firstSide = one.scopes().getOrDefault(scope, ScopeDigest.NOTHING);
-        ScopeDigest secondSide = two.scopes().getOrDefault(scope, ScopeDigest.NOTHING);
+        ScopeDigest firstSide = one.digestsByScope().getOrDefault(scope, ScopeDigest.NOTHING);
+        ScopeDigest secondSide = two.digestsByScope().getOrDefault(scope, ScopeDigest.NOTHING);
         scopes.add(
             new TableDiff.ScopeDiff(
-                scope, firstSide.records(), secondSide.records(), firstSide.equals(secondSide)));
+                scope, firstSide.recordCount(), secondSide.recordCount(), firstSide.equals(secondSide)));
         if (!firstSide.equals(secondSide)) {
           compareHashBucketsOfScope(
-              scope, ScopeBuckets.countFor(Math.max(firstSide.records(), secondSide.records())));
+              scope, ScopeBuckets.countFor(Math.max(firstSide.recordCount(), secondSide.recordCount())));
         }
       }
       List<String> metadataDifferences =

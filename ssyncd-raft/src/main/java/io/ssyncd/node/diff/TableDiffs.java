@@ -158,11 +158,11 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     }
   }
 
-  private void commitComparisonMarkerEntry(UUID request)
+  private void commitComparisonMarkerEntry(UUID comparisonId)
       throws LogUnavailableException, InterruptedException {
     CompletableFuture<?> mark;
     try {
-      mark = propose.apply(EntryCodec.encode(new Entry.Mark(request)));
+      mark = propose.apply(EntryCodec.encode(new Entry.Mark(comparisonId)));
     } catch (RuntimeException e) {
       mark = CompletableFuture.failedFuture(e);
     }

@@ -85,19 +85,19 @@ public final class FeedReadiness {
    * Returns the current failover readiness of this farm or record kind. Call several times a
    * second.
    *
-   * @param records the number of replicated records that belong in the local proxy or kernel tables
+   * @param replicatedRecordCount the number of replicated records that belong in the local proxy or kernel tables
    */
-  public Readiness evaluate(RoleAndSettings setup, TableView table, long records, long nowNanos) {
+  public Readiness evaluate(RoleAndSettings roleAndSettings, TableView table, long replicatedRecordCount, long nowNanos) {
     boolean proxy = local.feed().kind().isProxy();
     if (!local.isOpen()) {
       String reason = "replication cannot be started on this host";
       Readiness refused = proxy ? Readiness.unavailable(reason) : Readiness.notReady(reason);
-      return setup.configured() ? refused : refused.asIntendedByOperator();
+      return roleAndSettings.configured() ? refused : refused.asIntendedByOperator();
     }
     boolean connected = local.source().isConnected();
-    trackProxyState(setup, connected, nowNanos);
+    trackProxyState(roleAndSettings, connected, nowNanos);
     if (proxy && !connected) {
-      Readiness absent = readinessIfProxyDeliberatelyAbsent(setup);
+      Readiness absent = readinessIfProxyIsStoppedOnPurpose(roleAndSettings);
       if (absent != null) {
         return absent;
       }
@@ -109,15 +109,15 @@ public final class FeedReadiness {
                 Readiness.notReady("the readiness check failed; the daemon's log has the error")));
     Readiness host =
         endpointReadiness.orElseGet(() -> proxy ? computeDefaultProxyReadiness() : Readiness.READY);
-    if (!setup.writtenOnPromotion()) {
+    if (!roleAndSettings.writtenOnPromotion()) {
       Readiness omitted =
-          records == 0
+          replicatedRecordCount == 0
               ? Readiness.READY
               : createReadinessForIntendedLimitation(
                   Impact.STATE_LOST,
                   "the promotion.write setting excludes this record kind, so a failover would not"
                       + " restore its records",
-                  records);
+                  replicatedRecordCount);
       return omitted.worseOf(
           host.impact() == Impact.STATE_LOST ? host.asIntendedByOperator() : host);
     }
@@ -129,7 +129,7 @@ public final class FeedReadiness {
     }
     Readiness lastWrite = computeReadinessFromLastWrite();
     return host.worseOf(host.deliberate() ? lastWrite.asIntendedByOperator() : lastWrite)
-        .worseOf(computeReadinessFromBacklog(setup, records, nowNanos));
+        .worseOf(computeReadinessFromBacklog(roleAndSettings, replicatedRecordCount, nowNanos));
   }
 
   /** Returns whether a client has used the proxy in the last two seconds. Thread-safe. */
@@ -138,25 +138,25 @@ public final class FeedReadiness {
     return last != null && nowNanos - last < RECENT_TRAFFIC.toNanos();
   }
 
-  private void trackProxyState(RoleAndSettings setup, boolean connected, long nowNanos) {
+  private void trackProxyState(RoleAndSettings roleAndSettings, boolean connected, long nowNanos) {
     long seen = local.source().clientChangeCount();
     if (seen != traffic) {
       traffic = seen;
       trafficNanos = nowNanos;
     }
     everConnected |= connected;
-    failed = !connected && (failed || (wasConnected && (setup.isLeader() || !ledWhileConnected)));
-    ledWhileConnected = connected && (ledWhileConnected || setup.isLeader());
+    failed = !connected && (failed || (wasConnected && (roleAndSettings.isLeader() || !ledWhileConnected)));
+    ledWhileConnected = connected && (ledWhileConnected || roleAndSettings.isLeader());
     wasConnected = connected;
-    writtenAsLeader = setup.isLeader() && (writtenAsLeader || local.source().isIngesting());
-    if (!connected || setup.isLeader() || setup.holdsVip() || !local.feed().kind().isProxy()) {
+    writtenAsLeader = roleAndSettings.isLeader() && (writtenAsLeader || local.source().isIngesting());
+    if (!connected || roleAndSettings.isLeader() || roleAndSettings.holdsVip() || !local.feed().kind().isProxy()) {
       idleSinceNanos = null;
     } else if (idleSinceNanos == null) {
       idleSinceNanos = nowNanos;
     } else if (nowNanos - idleSinceNanos >= MIN_STANDBY_UPTIME.toNanos()) {
       ranOnStandby = true;
-      if (!setup.vipFollowsLeader()) {
-        setup.marker().markProxiesRunOnStandby();
+      if (!roleAndSettings.vipFollowsLeader()) {
+        roleAndSettings.marker().markProxiesRunOnStandby();
       }
     }
   }
@@ -167,17 +167,17 @@ public final class FeedReadiness {
    * is started only when the host becomes leader. No setting declares the second case, so it is
    * assumed if the proxy has never run while this member was a follower.
    */
-  private @Nullable Readiness readinessIfProxyDeliberatelyAbsent(RoleAndSettings setup) {
-    if (!setup.configured() && !everConnected) {
+  private @Nullable Readiness readinessIfProxyIsStoppedOnPurpose(RoleAndSettings roleAndSettings) {
+    if (!roleAndSettings.configured() && !everConnected) {
       return Readiness.unavailable("the farm is not configured on this host")
           .asIntendedByOperator();
     }
     boolean expected =
-        setup.isLeader()
+        roleAndSettings.isLeader()
             || failed
             || ranOnStandby
-            || (setup.standbySyncEnabled()
-                && (setup.vipFollowsLeader() || setup.marker().doProxiesRunOnStandby()));
+            || (roleAndSettings.standbySyncEnabled()
+                && (roleAndSettings.vipFollowsLeader() || roleAndSettings.marker().doProxiesRunOnStandby()));
     boolean startsOnPromotion = !expected;
     return startsOnPromotion && local.source().isUnreachable()
         ? Readiness.unavailable(
@@ -192,7 +192,7 @@ public final class FeedReadiness {
    * io.ssyncd.node.Endpoint#readiness}.
    */
   private Readiness computeDefaultProxyReadiness() {
-    if (local.source().sendsNoEvents()) {
+    if (local.source().isProxyFailingToSendSessionEvents()) {
       return Readiness.notReplicating("Pound sends no session events");
     }
     if (local.source().isUnreachable()) {
@@ -221,37 +221,37 @@ public final class FeedReadiness {
   }
 
   private Readiness computeReadinessFromBacklog(
-      RoleAndSettings setup, long records, long nowNanos) {
+      RoleAndSettings roleAndSettings, long replicatedRecordCount, long nowNanos) {
     SinkBacklog backlog = local.backlog();
-    if (!setup.caughtUp()) {
+    if (!roleAndSettings.caughtUp()) {
       return Readiness.catchingUp(
           "the daemon has not caught up with the Raft log since it started", 0, Duration.ZERO);
     }
-    if (!setup.standbySyncEnabled() && !setup.isLeader()) {
+    if (!roleAndSettings.standbySyncEnabled() && !roleAndSettings.isLeader()) {
       backlog.markAllRecordsUnwritten();
-      return records == 0
+      return replicatedRecordCount == 0
           ? Readiness.READY
           : createReadinessForIntendedLimitation(
               Impact.DELAY,
               "standby sync is off, so records are restored only during a failover",
-              records);
+              replicatedRecordCount);
     }
     if (local.sink().isProxyEmptyAfterRestart() && !backlog.isWriting()) {
       backlog.markAllRecordsUnwritten();
-    } else if (setup.isLeader() && !local.health().isPromotionWriteRunningOrLastWriteFailed()) {
+    } else if (roleAndSettings.isLeader() && !local.health().isPromotionWriteRunningOrLastWriteFailed()) {
       backlog.markUpToDate();
     }
     OptionalLong left =
         local.queryEndpoint(endpoint -> endpoint.sink().left(), OptionalLong.empty());
-    Readiness readiness = backlog.readiness(records, left, nowNanos);
-    boolean current = setup.standbySyncEnabled() && !setup.syncIntervalExceedsOneSecond();
+    Readiness readiness = backlog.readiness(replicatedRecordCount, left, nowNanos);
+    boolean current = roleAndSettings.standbySyncEnabled() && !roleAndSettings.syncIntervalExceedsOneSecond();
     return current || writtenAsLeader ? readiness : readiness.asIntendedByOperator();
   }
 
   private Readiness createReadinessForIntendedLimitation(
-      Impact impact, String reason, long records) {
+      Impact impact, String reason, long unwrittenRecordCount) {
     Duration estimate =
-        impact == Impact.DELAY ? local.backlog().estimateWriteTime(records) : Duration.ZERO;
-    return new Readiness(impact, reason, records, estimate, true);
+        impact == Impact.DELAY ? local.backlog().estimateWriteTime(unwrittenRecordCount) : Duration.ZERO;
+    return new Readiness(impact, reason, unwrittenRecordCount, estimate, true);
   }
 }

@@ -65,8 +65,8 @@ public final class FeedSink {
    * Returns how many replicated records belong in this sink, given the record count of each farm,
    * table and map.
    */
-  public long countRecordsForThisSink(Map<Scope, Integer> counts) {
-    return counts.entrySet().stream()
+  public long countRecordsForThisSink(Map<Scope, Integer> recordCountsByScope) {
+    return recordCountsByScope.entrySet().stream()
         .filter(each -> writesRecordsOf(each.getKey()))
         .mapToLong(Map.Entry::getValue)
         .sum();

@@ -112,7 +112,7 @@ public final class FeedSource {
    * Returns whether the proxy accepts writes but sends no session events; see {@link
    * SessionSource#isDeaf}.
    */
-  boolean sendsNoEvents() {
+  boolean isProxyFailingToSendSessionEvents() {
     return endpoint.testIfOpen(end -> end.source().isDeaf());
   }
 

@@ -92,7 +92,7 @@ public final class FeedWriter {
    * result. Nothing is written once the write's fence reports that writing is no longer permitted,
    * for example after a loss of leadership.
    */
-  public CancellableTask<List<ScopeReport>> write(WriteOrder order, WriteTrigger purpose) {
+  public CancellableTask<List<ScopeReport>> write(WriteOrder order, WriteTrigger trigger) {
     CancellableTask<List<ScopeReport>> write =
         CancellableTask.of(() -> writeOnCurrentThread(order));
     NodeLoop.Timer deadline =
@@ -100,7 +100,7 @@ public final class FeedWriter {
             timeout,
             () ->
                 write.cancelAsTimedOut("the write timed out after " + timeout.toSeconds() + " s"));
-    if (purpose == WriteTrigger.PROMOTION) {
+    if (trigger == WriteTrigger.PROMOTION) {
       health.onPromotionWriteStarted(write);
     }
     return tasks.submit(
@@ -108,7 +108,7 @@ public final class FeedWriter {
             (reports, error) -> {
               deadline.cancel();
               if (reports == null) {
-                recordUnfinishedWrite(write, order, purpose, FailureCause.unwrap(error));
+                recordUnfinishedWrite(write, order, trigger, FailureCause.unwrap(error));
               } else if (write.isCancelled()) {
                 log.info(
                     "{}: The daemon tried to cancel a write to Pound or the kernel, but the write"
@@ -152,7 +152,7 @@ public final class FeedWriter {
    * remaining records.
    */
   private void recordUnfinishedWrite(
-      CancellableTask<?> write, WriteOrder order, WriteTrigger purpose, Throwable error) {
+      CancellableTask<?> write, WriteOrder order, WriteTrigger trigger, Throwable error) {
     String text = FailureCause.messageOf(error);
     boolean cancelled = error instanceof FencedException || error instanceof InterruptedException;
     if (cancelled) {
@@ -163,10 +163,10 @@ public final class FeedWriter {
     } else if (health.isNewError(text)) {
       log.info("{}: The replicated records could not be restored on this host: {}", feed, text);
     }
-    if (order.dryRun() || (cancelled && purpose == WriteTrigger.STANDBY_SYNC)) {
+    if (order.dryRun() || (cancelled && trigger == WriteTrigger.STANDBY_SYNC)) {
       return;
     }
-    if (cancelled || purpose == WriteTrigger.OPERATOR) {
+    if (cancelled || trigger == WriteTrigger.OPERATOR) {
       health.onWriteAborted(write, text);
     } else {
       health.onWriteFailed(write, text);
@@ -191,9 +191,9 @@ public final class FeedWriter {
   }
 
   /** Returns whether a write is in progress or finished within the given time. */
-  boolean isWritingOrWroteWithin(Duration time) {
+  boolean isWritingOrWroteWithin(Duration window) {
     Instant last = health.status().lastWrite();
-    return tasks.isBusy() || (last != null && last.plus(time).isAfter(Instant.now()));
+    return tasks.isBusy() || (last != null && last.plus(window).isAfter(Instant.now()));
   }
 
   /**

@@ -69,32 +69,32 @@ public final class FollowerTrafficDetector {
             ? null
             : WarningCatalogue.FOLLOWER_TRAFFIC.createWarning(
                 "Clients are using this member's Pound, but another member is the leader."
-                    + describeSessionStatusOfFarms(merged, "are being forwarded to the leader")
-                    + describeSessionStatusOfFarms(lost, "are not being replicated")
+                    + describeSessionReplication(merged, "are being forwarded to the leader")
+                    + describeSessionReplication(lost, "are not being replicated")
                     + " Check which host holds the VIP.");
   }
 
-  private static String describeSessionStatusOfFarms(
+  private static String describeSessionReplication(
       TreeSet<String> farms, String replicationStatus) {
     return farms.isEmpty()
         ? ""
         : " The sessions of " + String.join(", ", farms) + " " + replicationStatus + ".";
   }
 
-  private TrafficSample takeSample(LocalFeed local) {
+  private TrafficSample takeSample(LocalFeed localFeed) {
     // Choose the event counter that reflects client traffic. A follower that can forward sessions
     // to the leader keeps writing to Pound while clients use it, and those writes cause events too.
     // Such a follower therefore counts only the events that clients cause.
-    boolean standby = local.standbyController().canForwardToLeader();
-    long events = standby ? local.source().clientChangeCount() : local.source().eventCount();
-    TrafficSample before = samples.get(local.feed());
+    boolean standby = localFeed.standbyController().canForwardToLeader();
+    long events = standby ? localFeed.source().clientChangeCount() : localFeed.source().eventCount();
+    TrafficSample before = samples.get(localFeed.feed());
     TrafficSample now = new TrafficSample(events, 0);
     if (before != null
         && events > before.eventCount()
-        && (standby || !local.writer().isWritingOrWroteWithin(window))) {
+        && (standby || !localFeed.writer().isWritingOrWroteWithin(window))) {
       now = new TrafficSample(events, before.consecutiveWindowsWithTraffic() + 1);
     }
-    samples.put(local.feed(), now);
+    samples.put(localFeed.feed(), now);
     return now;
   }
 }

@@ -72,7 +72,7 @@ final class ForwardedRecordWriter {
     this.loop = loop;
     this.retry = retry;
     this.initialWriteDone = initialWriteDone;
-    local.standbyController().setUnwrittenForwardedRecordCounter(this::countUnwrittenRecords);
+    local.standbyController().setForwardedRecordBacklogSupplier(this::countUnwrittenRecords);
   }
 
   /**
@@ -140,7 +140,7 @@ final class ForwardedRecordWriter {
    */
   private boolean isThrottled() {
     return local.feed().kind().isProxy()
-        && !local.standbyController().isVipKnown()
+        && !local.standbyController().isVipLocationKnown()
         && !isFull()
         && !throttle.mayWriteNow(local.source().clientChangeCount(), System.nanoTime());
   }

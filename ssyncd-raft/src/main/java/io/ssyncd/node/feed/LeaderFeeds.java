@@ -63,11 +63,11 @@ public final class LeaderFeeds {
    * Adds a farm or record kind whose replication has started. Does nothing if its local endpoint
    * could not be opened.
    */
-  public void add(LocalFeed local) {
-    if (local.isOpen()) {
-      LeaderFeed feed = feedFactory.apply(local);
-      feeds.put(local.feed(), feed);
-      if (!order.contains(local.feed().kind())) {
+  public void add(LocalFeed localFeed) {
+    if (localFeed.isOpen()) {
+      LeaderFeed feed = feedFactory.apply(localFeed);
+      feeds.put(localFeed.feed(), feed);
+      if (!order.contains(localFeed.feed().kind())) {
         feed.skipRestoringRecords();
       }
     }
@@ -86,7 +86,7 @@ public final class LeaderFeeds {
    * in the configured order. A kind's turn comes when all writes of the earlier kinds have
    * succeeded, failed or taken too long.
    */
-  public void startDueWrites() {
+  public void startRestoringRecordsInConfiguredOrder() {
     while (currentKindIndex < order.size()
         && haveAllFirstWritesEndedOrTimedOut(order.get(currentKindIndex))) {
       currentKindIndex++;
@@ -155,7 +155,7 @@ public final class LeaderFeeds {
   public void resyncRejectedRecords(TableLimits limits) {
     for (LeaderFeed feed : feeds.values()) {
       if (limits.isBelowLowWatermark(feed.feed().kind())
-          && feed.ingestQueue().getAndClearRecordLimitHit()) {
+          && feed.ingestQueue().wasRecordLimitHitSinceLastCall()) {
         feed.resync();
       }
     }

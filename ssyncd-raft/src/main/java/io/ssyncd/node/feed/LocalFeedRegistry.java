@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Opens and closes the local endpoint of each replicated farm and record kind: those configured or
  * started by an operator, minus those stopped. Endpoints are open on every balancer, regardless of
- * its role. Confined to the node thread, except for {@link #activeFeeds}, {@link #isSecret}, {@link
+ * its role. Confined to the node thread, except for {@link #activeFeeds}, {@link #mayContainSecret}, {@link
  * #describeMissingRecords}, {@link #warning} and the {@link HostRecords} methods.
  */
 public final class LocalFeedRegistry implements HostRecords {
@@ -161,7 +161,7 @@ public final class LocalFeedRegistry implements HostRecords {
    * Returns whether a record's key may contain a secret. Session keys of farms that this host does
    * not know count as secret.
    */
-  public boolean isSecret(SessionKey key) {
+  public boolean mayContainSecret(SessionKey key) {
     return queryEndpoint(key, its -> its.isSecret(key), key.kind().isProxy());
   }
 
@@ -330,19 +330,19 @@ public final class LocalFeedRegistry implements HostRecords {
    * block, so it runs on that feed's writer thread. The feed is not reopened until closing has
    * finished, because two connections to one Pound interfere with each other.
    */
-  private void close(LocalFeed local) {
-    live.remove(local.feed());
-    listener.onClosing(local);
+  private void close(LocalFeed localFeed) {
+    live.remove(localFeed.feed());
+    listener.onClosing(localFeed);
     CompletableFuture<Void> done = new CompletableFuture<>();
-    closing.put(local.feed(), done);
-    local
+    closing.put(localFeed.feed(), done);
+    localFeed
         .writer()
         .close(
             () -> {
               done.complete(null);
               loop.execute(
                   () -> {
-                    closing.remove(local.feed());
+                    closing.remove(localFeed.feed());
                     openStartedAndCloseStoppedFeeds();
                   });
             });

@@ -97,8 +97,8 @@ final class SinkBacklog {
   /**
    * Increases the backlog by the number of records that applied log entries have added or changed.
    */
-  synchronized void addChangedRecordCount(long records) {
-    changes += records;
+  synchronized void addChangedRecordCount(long recordCount) {
+    changes += recordCount;
   }
 
   /** Records that a snapshot replaced the replicated state, so any record may have changed. */

@@ -195,8 +195,8 @@ public final class SinkHealth {
    * Resets the state to IDLE if it equals the given state. Used when that state is obsolete, for
    * example after a proxy restart or while standby sync is paused.
    */
-  public synchronized void resetToIdleIfInState(SinkState expectedState) {
-    if (state == expectedState) {
+  public synchronized void resetToIdleIfInState(SinkState obsoleteState) {
+    if (state == obsoleteState) {
       transitionTo(SinkState.IDLE);
     }
   }
@@ -271,7 +271,7 @@ public final class SinkHealth {
    */
   public synchronized @Nullable String describeMissingRecords() {
     SortedMap<String, Long> missing =
-        state == SinkState.VERIFIED ? new TreeMap<>() : missingByReason();
+        state == SinkState.VERIFIED ? new TreeMap<>() : countMissingRecordsByReason();
     long count = missing.values().stream().mapToLong(Long::longValue).sum();
     return count == 0
         ? null
@@ -291,7 +291,7 @@ public final class SinkHealth {
     if (state != SinkState.PARTIAL) {
       return null;
     }
-    SortedMap<String, Long> missing = missingByReason();
+    SortedMap<String, Long> missing = countMissingRecordsByReason();
     missing.remove(Reason.TABLE_FULL.word());
     long count = missing.values().stream().mapToLong(Long::longValue).sum();
     return count == 0
@@ -299,7 +299,7 @@ public final class SinkHealth {
         : count + " records could not be restored (" + String.join(", ", missing.keySet()) + ")";
   }
 
-  private SortedMap<String, Long> missingByReason() {
+  private SortedMap<String, Long> countMissingRecordsByReason() {
     SortedMap<String, Long> missing = new TreeMap<>();
     reports.forEach(
         report -> report.missing().forEach((reason, n) -> missing.merge(reason, n, Long::sum)));

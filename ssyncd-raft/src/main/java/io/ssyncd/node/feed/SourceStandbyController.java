@@ -121,8 +121,8 @@ public final class SourceStandbyController {
    * Sets the supplier of the number of forwarded records that this leader has committed but not yet
    * written to its proxy or kernel.
    */
-  void setUnwrittenForwardedRecordCounter(LongSupplier count) {
-    unwrittenMerges = count;
+  void setForwardedRecordBacklogSupplier(LongSupplier unwrittenRecordCount) {
+    unwrittenMerges = unwrittenRecordCount;
   }
 
   /**
@@ -131,7 +131,7 @@ public final class SourceStandbyController {
    * counts forwarded records that it has not written. Returns 0 until such records have been
    * waiting for longer than {@link Readiness#MAX_DELAY}.
    */
-  public long countRecordsOverdueInForwarding(long nowNanos) {
+  public long countDelayedForwardedRecords(long nowNanos) {
     ForwardingQueue to = queue;
     long records = unwrittenMerges.getAsLong() + (to == null ? 0 : to.unacknowledgedCount());
     if (records == 0) {
@@ -144,7 +144,7 @@ public final class SourceStandbyController {
    * Returns whether the VIP's location was known at the last tick. Must be called on the node
    * thread.
    */
-  boolean isVipKnown() {
+  boolean isVipLocationKnown() {
     return vipKnown;
   }
 

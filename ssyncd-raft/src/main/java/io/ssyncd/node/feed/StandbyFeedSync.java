@@ -97,7 +97,7 @@ final class StandbyFeedSync {
    * Records that a log entry changed the given farms, tables or maps. An empty set means all of
    * them.
    */
-  synchronized void onChanged(Set<Scope> scopes) {
+  synchronized void onReplicatedRecordsChanged(Set<Scope> scopes) {
     changeCount++;
     fullSyncNeeded |= scopes.isEmpty();
     markScopesForNextWrite(scopes);
@@ -131,7 +131,7 @@ final class StandbyFeedSync {
   }
 
   /** Returns whether changes are pending and the next write may start now. */
-  synchronized boolean isDue(long nowNanos) {
+  synchronized boolean isWriteDue(long nowNanos) {
     // Compare kernel tables in full at regular intervals. Pound is exempt, because reading all its
     // sessions is expensive.
     fullSyncNeeded |=
@@ -144,7 +144,7 @@ final class StandbyFeedSync {
 
   /** Starts a write of the pending changes and resets the set of pending changes. */
   CancellableTask<List<ScopeReport>> startWrite(
-      TableView table, WriteOrder.Fence fence, boolean proxyMayHaveClients) {
+      TableView table, WriteOrder.Fence abortCheck, boolean proxyMayHaveClients) {
     Set<Scope> scopes;
     synchronized (this) {
       scopes = fullSyncNeeded ? Set.of() : Set.copyOf(dirtyScopes);
@@ -155,8 +155,8 @@ final class StandbyFeedSync {
     lastFullSyncNanos = scopes.isEmpty() ? System.nanoTime() : lastFullSyncNanos;
     WriteOrder order =
         proxyMayHaveClients
-            ? WriteOrder.ofStandbySyncToLiveProxy(table, scopes, fence)
-            : WriteOrder.ofStandbySync(table, scopes, fence);
+            ? WriteOrder.ofStandbySyncToLiveProxy(table, scopes, abortCheck)
+            : WriteOrder.ofStandbySync(table, scopes, abortCheck);
     CancellableTask<List<ScopeReport>> now =
         local.writer().write(order, FeedWriter.WriteTrigger.STANDBY_SYNC);
     write = now;
@@ -175,9 +175,9 @@ final class StandbyFeedSync {
    * Records the end of a write and schedules the next one.
    *
    * @param reports null if the write failed or was cancelled, which forces a full sync
-   * @param pause the delay before the next write after a success
+   * @param delayBeforeNextWrite the delay before the next write after a success
    */
-  synchronized void onWriteEnded(@Nullable List<ScopeReport> reports, Duration pause) {
+  synchronized void onWriteEnded(@Nullable List<ScopeReport> reports, Duration delayBeforeNextWrite) {
     write = null;
     if (reports == null) {
       fullSyncNeeded = true;
@@ -193,8 +193,8 @@ final class StandbyFeedSync {
       records += reports.stream().mapToLong(each -> each.applied() + each.removed()).sum();
       retry.reset();
     }
-    mayWriteEarly = reports != null && pause.compareTo(Readiness.MAX_DELAY) <= 0;
-    dueNanos = System.nanoTime() + (reports == null ? retry.nextDelay() : pause).toNanos();
+    mayWriteEarly = reports != null && delayBeforeNextWrite.compareTo(Readiness.MAX_DELAY) <= 0;
+    dueNanos = System.nanoTime() + (reports == null ? retry.nextDelay() : delayBeforeNextWrite).toNanos();
   }
 
   /**

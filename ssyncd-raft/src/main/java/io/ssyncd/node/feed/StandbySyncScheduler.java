@@ -157,7 +157,7 @@ public final class StandbySyncScheduler implements TableListener {
         local.health().resetToIdleIfInState(SinkState.FAILED);
       }
       feed.onLocalRecordsLost(local.sink().pollScopesFlushedByOtherPrograms(), now);
-      if (why == null && feed.isDue(now) && budget.mayStartNextTask(now)) {
+      if (why == null && feed.isWriteDue(now) && budget.mayStartNextTask(now)) {
         startStandbySyncWrite(feed, serving != null);
       }
     }
@@ -208,7 +208,7 @@ public final class StandbySyncScheduler implements TableListener {
   private void startStandbySyncWrite(StandbyFeedSync feed, boolean proxyMayHaveClients) {
     CancellableTask<List<ScopeReport>> write =
         feed.startWrite(
-            table, new StandbySyncFence(feed, proxyMayHaveClients), proxyMayHaveClients);
+            table, new StandbySyncAbortCheck(feed, proxyMayHaveClients), proxyMayHaveClients);
     if (!following) {
       // This member stopped being a follower while the write was being started. The thread that
       // handled the role change could not see the write yet, so cancel it here.
@@ -230,13 +230,13 @@ public final class StandbySyncScheduler implements TableListener {
    * Aborts a standby sync write when this member stops following, or when clients use a proxy that
    * was assumed idle.
    */
-  private final class StandbySyncFence implements WriteOrder.Fence {
+  private final class StandbySyncAbortCheck implements WriteOrder.Fence {
     private final StandbyFeedSync feed;
     private final long trafficAtStart;
 
     private final boolean serving;
 
-    StandbySyncFence(StandbyFeedSync feed, boolean serving) {
+    StandbySyncAbortCheck(StandbyFeedSync feed, boolean serving) {
       this.serving = serving;
       this.feed = feed;
       this.trafficAtStart = feed.localFeed().source().clientChangeCount();
@@ -244,7 +244,7 @@ public final class StandbySyncScheduler implements TableListener {
 
     @Override
     public boolean holds() {
-      return following && (serving || !hasProxyReceivedTrafficSinceStart());
+      return following && (serving || !hasProxyReceivedTrafficDuringWrite());
     }
 
     @Override
@@ -254,7 +254,7 @@ public final class StandbySyncScheduler implements TableListener {
           : "this member no longer follows a leader";
     }
 
-    private boolean hasProxyReceivedTrafficSinceStart() {
+    private boolean hasProxyReceivedTrafficDuringWrite() {
       return feed.feed().kind().isProxy()
           && feed.localFeed().source().clientChangeCount() != trafficAtStart;
     }
@@ -285,7 +285,7 @@ public final class StandbySyncScheduler implements TableListener {
                         .filter(each.localFeed().sink()::writesRecordsOf)
                         .collect(Collectors.toSet());
                 if (!its.isEmpty()) {
-                  each.onChanged(its);
+                  each.onReplicatedRecordsChanged(its);
                 }
               });
     } else if (entry instanceof Entry.Command command
@@ -305,7 +305,7 @@ public final class StandbySyncScheduler implements TableListener {
 
   private void requestFullSync() {
     feeds.activeFeeds().forEach(local -> local.sink().onRecordsChanged(List.of()));
-    feedSyncs.values().forEach(each -> each.onChanged(Set.of()));
+    feedSyncs.values().forEach(each -> each.onReplicatedRecordsChanged(Set.of()));
   }
 
   /**

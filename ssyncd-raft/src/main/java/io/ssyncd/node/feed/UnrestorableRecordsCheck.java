@@ -106,9 +106,9 @@ public final class UnrestorableRecordsCheck {
     return subjects;
   }
 
-  private String describeRecordCountAndReason(Map.Entry<Feed, Integer> unrestorableCountOfFeed) {
-    int count = unrestorableCountOfFeed.getValue();
-    Feed feed = unrestorableCountOfFeed.getKey();
+  private String describeRecordCountAndReason(Map.Entry<Feed, Integer> feedAndRecordCount) {
+    int count = feedAndRecordCount.getValue();
+    Feed feed = feedAndRecordCount.getKey();
     String name = feed.kind().isProxy() ? feed.toString() : feed.kind().word();
     return count
         + (count == 1 ? " record of " : " records of ")

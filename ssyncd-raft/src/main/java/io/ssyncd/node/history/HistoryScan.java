@@ -82,7 +82,7 @@ final class HistoryScan {
       processBatch(index, atMs, batch);
     } else if (entry instanceof Entry.Open open) {
       if (replayFilter.acceptIfNewRequestId(open.request())) {
-        replayFilter.startEpoch(index, open.ingester());
+        replayFilter.startLeadershipPeriod(index, open.ingester());
       }
     } else if (entry instanceof Entry.Command command) {
       if (replayFilter.acceptIfNewRequestId(command.request())
@@ -101,7 +101,7 @@ final class HistoryScan {
   }
 
   private void processBatch(long index, long atMs, Entry.Batch batch) {
-    if (replayFilter.discardInferredEpochIfStale(batch)) {
+    if (replayFilter.discardAssumedLeaderIfDisproved(batch)) {
       resetHistories();
     }
     if (!replayFilter.acceptIfNextInSequence(batch)) {
@@ -147,7 +147,7 @@ final class HistoryScan {
         (key, history) -> {
           Scope its = key.scope();
           if (its.kind() == kind && (scope == null || scope.equals(its))) {
-            history.addClearOrRestoreChange(
+            history.addChangeAffectingAllKeys(
                 new RecordChange(index, atMs, RecordChange.What.CLEAR, null));
           }
         });
@@ -189,13 +189,13 @@ final class HistoryScan {
    */
   private void finishRestore(
       long index, long atMs, Map<SessionKey, SessionRecord> restoredRecords) {
-    replayFilter.startEpoch(index, null);
+    replayFilter.startLeadershipPeriod(index, null);
     restoredRecords.values().forEach(saved -> getOrCreateHistory(saved.key()));
     histories.forEach(
         (key, history) -> {
           SessionRecord saved = restoredRecords.get(key);
           if (saved != null || history.currentValue() != null) {
-            history.addClearOrRestoreChange(
+            history.addChangeAffectingAllKeys(
                 new RecordChange(index, atMs, RecordChange.What.RESTORED, saved));
           }
         });

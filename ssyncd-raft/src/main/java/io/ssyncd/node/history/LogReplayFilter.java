@@ -37,7 +37,7 @@ final class LogReplayFilter {
    */
   boolean acceptIfNextInSequence(Entry.Batch batch) {
     if (!epochAssumed && epoch == 0) {
-      return inferLeaderEpochFromFirstBatch(batch);
+      return assumeLeaderFromFirstBatch(batch);
     }
     boolean inTurn =
         batch.epoch() == epoch
@@ -56,7 +56,7 @@ final class LogReplayFilter {
    *
    * @return true if the assumption was discarded
    */
-  boolean discardInferredEpochIfStale(Entry.Batch batch) {
+  boolean discardAssumedLeaderIfDisproved(Entry.Batch batch) {
     boolean refuted = epochAssumed && batch.epoch() > epoch && batch.epoch() < firstLogIndex;
     if (refuted) {
       epoch = 0;
@@ -65,7 +65,7 @@ final class LogReplayFilter {
     return refuted;
   }
 
-  private boolean inferLeaderEpochFromFirstBatch(Entry.Batch batch) {
+  private boolean assumeLeaderFromFirstBatch(Entry.Batch batch) {
     epochAssumed = true;
     epoch = batch.epoch();
     sequence = batch.sequence();
@@ -88,7 +88,7 @@ final class LogReplayFilter {
    * Starts a new epoch (leadership period), in which batch sequence numbers start again. Called
    * when a leader's first log entry (OPEN) takes effect, and at the end of a snapshot restore.
    */
-  void startEpoch(long index, @Nullable String leaderName) {
+  void startLeadershipPeriod(long index, @Nullable String leaderName) {
     epoch = index;
     sequence = 0;
     ingester = leaderName;

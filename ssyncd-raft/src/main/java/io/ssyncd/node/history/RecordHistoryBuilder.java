@@ -46,22 +46,22 @@ final class RecordHistoryBuilder {
     this.stateKnown = fromTheBeginning;
   }
 
-  void addCurrentKey(SessionKey aliasKey) {
-    currentKeys.add(aliasKey);
+  void addCurrentKey(SessionKey recordKey) {
+    currentKeys.add(recordKey);
   }
 
   /**
    * Adds an insert, update or deletion to the record's history.
    *
-   * @param aliasKey the key that the log entry used; one record can have several equivalent keys
+   * @param keyInLogEntry the key that the log entry used; one record can have several equivalent keys
    *     (see {@link Aliases})
    */
-  void addChange(SessionKey aliasKey, RecordChange change) {
+  void addChange(SessionKey keyInLogEntry, RecordChange change) {
     if (change.record() != null) {
-      liveKeys.add(aliasKey);
-      key = aliasKey;
+      liveKeys.add(keyInLogEntry);
+      key = keyInLogEntry;
     } else {
-      liveKeys.remove(aliasKey);
+      liveKeys.remove(keyInLogEntry);
     }
     if (change.record() != null || liveKeys.isEmpty()) {
       // One record can exist under several equivalent keys. Record a deletion only when the last of
@@ -71,7 +71,7 @@ final class RecordHistoryBuilder {
   }
 
   /** Records a clear or a snapshot restore, which affects all of the record's keys. */
-  void addClearOrRestoreChange(RecordChange change) {
+  void addChangeAffectingAllKeys(RecordChange change) {
     liveKeys.clear();
     SessionRecord after = change.record();
     if (after != null) {

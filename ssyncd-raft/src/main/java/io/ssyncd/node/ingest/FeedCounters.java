@@ -20,7 +20,7 @@ public final class FeedCounters {
   }
 
   /** Counts a change that arrived after the leader's term had ended. */
-  void countChangeAfterTermEnd() {
+  void countChangeReceivedAfterTermEnded() {
     late.incrementAndGet();
   }
 
@@ -47,7 +47,7 @@ public final class FeedCounters {
     return overflows.get();
   }
 
-  long changesAfterTermEndCount() {
+  long changesReceivedAfterTermEnded() {
     return late.get();
   }
 

@@ -91,9 +91,9 @@ public final class FeedIntake implements Intake {
    * Sets a filter that each queued record must pass when it is moved into a batch. Records that
    * fail the filter are dropped.
    */
-  void setAdmissionFilter(Predicate<SessionRecord> test) {
+  void setAdmissionFilter(Predicate<SessionRecord> filter) {
     synchronized (pending) {
-      admissionFilter = test;
+      admissionFilter = filter;
     }
   }
 
@@ -120,7 +120,7 @@ public final class FeedIntake implements Intake {
   public boolean offer(Mutation mutation) {
     synchronized (pending) {
       if (closed) {
-        counters.countChangeAfterTermEnd();
+        counters.countChangeReceivedAfterTermEnded();
         if (mutation instanceof Mutation.Put put) {
           uncommitted.accept(put.session());
         }
@@ -246,7 +246,7 @@ public final class FeedIntake implements Intake {
   }
 
   /** Returns whether a record limit has rejected any record since the previous call. */
-  public boolean getAndClearRecordLimitHit() {
+  public boolean wasRecordLimitHitSinceLastCall() {
     synchronized (pending) {
       boolean was = refused;
       refused = false;

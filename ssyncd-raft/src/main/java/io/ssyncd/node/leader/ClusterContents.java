@@ -13,13 +13,13 @@ import java.util.function.BooleanSupplier;
 public record ClusterContents(
     TableView table, ReplicaFreshness freshness, BooleanSupplier caughtUp) {
   /** Returns whether the local replica has caught up with the cluster since the daemon started. */
-  boolean isCaughtUp() {
+  boolean hasLocalReplicaCaughtUp() {
     return caughtUp.getAsBoolean();
   }
 
   /** Returns whether the cluster is known to hold at least one record. */
   boolean hasRecords() {
-    return isCaughtUp() && !table.counts().isEmpty();
+    return hasLocalReplicaCaughtUp() && !table.counts().isEmpty();
   }
 
   /**
@@ -27,6 +27,6 @@ public record ClusterContents(
    * log assumes that the cluster is empty.
    */
   boolean isEmpty() {
-    return (isCaughtUp() || freshness.wasNeverUpToDate()) && table.counts().isEmpty();
+    return (hasLocalReplicaCaughtUp() || freshness.wasNeverUpToDate()) && table.counts().isEmpty();
   }
 }

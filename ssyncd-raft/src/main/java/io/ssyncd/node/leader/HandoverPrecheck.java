@@ -38,8 +38,8 @@ public record HandoverPrecheck(
    * Decides whether a handover to the member should proceed, wait or be refused; see {@link
    * io.ssyncd.node.SyncNode#checkTransfer}.
    */
-  public TransferCheck check(@Nullable String member) {
-    String name = member == null ? successors.findBestSuccessor().orElse(null) : member;
+  public TransferCheck check(@Nullable String targetMember) {
+    String name = targetMember == null ? successors.findBestSuccessor().orElse(null) : targetMember;
     Optional<MemberInfo> target =
         members
             .find(name)

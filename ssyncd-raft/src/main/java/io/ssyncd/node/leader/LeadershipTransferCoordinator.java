@@ -117,7 +117,7 @@ public final class LeadershipTransferCoordinator {
    * Returns the better-prepared member to which this member would hand over leadership, or null if
    * it would stay leader.
    */
-  public @Nullable String betterPreparedSuccessor() {
+  public @Nullable String preferredHandoverTarget() {
     return betterLeader;
   }
 
@@ -178,10 +178,10 @@ public final class LeadershipTransferCoordinator {
    * Moves leadership away from a witness or a member in maintenance mode, or warns if there is no
    * successor.
    *
-   * @param leads whether this member is currently the leader
+   * @param isLeader whether this member is currently the leader
    */
-  public void handOverBecauseIneligibleToLead(boolean leads) {
-    if (!leads) {
+  public void handOverFromWitnessOrMaintenanceMode(boolean isLeader) {
+    if (!isLeader) {
       warning = null;
     } else {
       transferToBestSuccessorOrWarn();
@@ -248,10 +248,10 @@ public final class LeadershipTransferCoordinator {
    * Transfers leadership to a better-prepared member if this member is the leader and is not ready
    * to serve clients.
    */
-  public void handOverIfNotReady(boolean leads, MemberReadiness readiness) {
+  public void handOverIfNotReady(boolean isLeader, MemberReadiness readiness) {
     long now = System.nanoTime();
     own = readiness;
-    policy.recordOwnReadinessAndRole(readiness, leads, now);
+    policy.recordOwnReadinessAndRole(readiness, isLeader, now);
     if (readiness.problems().isEmpty()) {
       otherMemberServesMore = false;
       betterLeader = null;
@@ -267,11 +267,11 @@ public final class LeadershipTransferCoordinator {
         now - begunNanos >= STARTUP_GRACE_PERIOD.toNanos()
             && successors.hasSuccessorWithAcceptableReadiness(policy::couldServeMoreClients);
     String successor =
-        leads
+        isLeader
             ? successors.findBestSuccessorMatching(policy::shouldHandOverNowTo, status).orElse(null)
             : null;
     updateMissingSessionEventsWarning(
-        leads
+        isLeader
             ? FarmHealth.of(readiness).farmsWithProblem(FarmHealth.FarmProblemType.DEAF)
             : List.of());
     if (successor != null && !transferInProgress && now - notBefore >= 0) {
@@ -288,7 +288,7 @@ public final class LeadershipTransferCoordinator {
    * the leader.
    */
   public void updateReadinessWithoutTransferringLeadership(MemberReadiness readiness) {
-    handOverIfNotReady(/* leads= */ false, readiness);
+    handOverIfNotReady(/* isLeader= */ false, readiness);
   }
 
   private void updateMissingSessionEventsWarning(List<String> farms) {

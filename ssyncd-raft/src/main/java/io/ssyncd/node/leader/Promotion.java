@@ -180,13 +180,13 @@ public final class Promotion {
                 open)
             .whenComplete(
                 (done, error) ->
-                    loop.execute(() -> onFirstEntryOfTermProposalCompleted(now, error)));
+                    loop.execute(() -> onFirstEntryCommittedOrFailed(now, error)));
   }
 
-  private void onFirstEntryOfTermProposalCompleted(
+  private void onFirstEntryCommittedOrFailed(
       LeaderTerm proposingTerm, @Nullable Throwable error) {
     if (error == null) {
-      continuePromotionOrRestartIfSuperseded();
+      continueOrRestartPromotion();
     } else if (isWaitingForFirstEntryOfTerm(proposingTerm)) {
       log.error(
           "Internal error: the first log entry of term {} could not be committed.",
@@ -207,7 +207,7 @@ public final class Promotion {
    * promotion if a different OPEN entry or a snapshot restore has superseded that entry. Called
    * whenever an OPEN entry, an operator command or a snapshot is applied.
    */
-  public void continuePromotionOrRestartIfSuperseded() {
+  public void continueOrRestartPromotion() {
     LeaderTerm now = leaderTerm;
     if (now == null || now.hasEnded()) {
       return;
@@ -215,14 +215,14 @@ public final class Promotion {
     if (isWaitingForFirstEntryOfTerm(now)) {
       OptionalLong index = table.appliedAt(now.firstEntryRequestId());
       if (index.isPresent()) {
-        if (isCurrentEpoch(index.getAsLong())) {
-          startEpoch(now, index.getAsLong());
+        if (isOwnCurrentLeadershipPeriod(index.getAsLong())) {
+          onFirstEntryOfTermApplied(now, index.getAsLong());
         } else {
           restartPromotion(
               describeEventThatSupersededPromotion() + " superseded this member's promotion");
         }
       }
-    } else if (now.firstEntryIndex() != 0 && !isCurrentEpoch(now.firstEntryIndex())) {
+    } else if (now.firstEntryIndex() != 0 && !isOwnCurrentLeadershipPeriod(now.firstEntryIndex())) {
       restartPromotion(
           describeEventThatSupersededPromotion()
               + " superseded this member's epoch "
@@ -234,8 +234,8 @@ public final class Promotion {
    * Returns whether the given epoch (leadership period) is still the current one and belongs to
    * this member. A later leader's first log entry or a snapshot restore ends an epoch.
    */
-  private boolean isCurrentEpoch(long epoch) {
-    return table.epoch() == epoch && config.name().equals(table.ingester());
+  private boolean isOwnCurrentLeadershipPeriod(long periodStartIndex) {
+    return table.epoch() == periodStartIndex && config.name().equals(table.ingester());
   }
 
   /**
@@ -247,7 +247,7 @@ public final class Promotion {
     return ingester == null ? "a snapshot restore" : "a promotion of " + ingester;
   }
 
-  private void startEpoch(LeaderTerm activeTerm, long firstEntryIndex) {
+  private void onFirstEntryOfTermApplied(LeaderTerm activeTerm, long firstEntryIndex) {
     activeTerm.setFirstEntryIndex(firstEntryIndex);
     transitionTo(
         NodeState.CAUGHT_UP,
@@ -287,12 +287,12 @@ public final class Promotion {
   }
 
   /** Restarts the promotion after a batch of this leader's changes was rejected. */
-  void onIngestFailed(LeaderTerm candidateTerm, String why) {
-    if (candidateTerm == leaderTerm) {
+  void onIngestFailed(LeaderTerm failedTerm, String why) {
+    if (failedTerm == leaderTerm) {
       log.warn(
           "This leader can no longer replicate its changes (epoch {}), so it starts over as if"
               + " newly elected. Cause: {}.",
-          candidateTerm.firstEntryIndex(),
+          failedTerm.firstEntryIndex(),
           why);
       restartPromotion(why);
     }
@@ -378,7 +378,7 @@ public final class Promotion {
     if (sinks == null || now == null || now.hasEnded()) {
       return;
     }
-    sinks.startDueWrites();
+    sinks.startRestoringRecordsInConfiguredOrder();
     if (!verified && startServicesOnceAndCheckReady(now) && sinks.areAllSinksWritten()) {
       verified = true;
       String outcome = describePromotionOutcome(sinks.countUnrestoredRecords());

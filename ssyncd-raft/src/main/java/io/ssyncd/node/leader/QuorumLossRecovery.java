@@ -154,7 +154,7 @@ public final class QuorumLossRecovery {
    * records. Only this host knows its clients' sessions in that case. Call before this member first
    * publishes its status.
    */
-  public void detectVipHeldWhileClusterHasNoRecords() {
+  public void detectSessionsThatPredateCluster() {
     if (!servedWithoutQuorum && mayPredateCluster && vip.get().holdsVip() && contents.isEmpty()) {
       servedWithoutQuorum = true;
       servedBeforeCluster = true;
@@ -184,7 +184,7 @@ public final class QuorumLossRecovery {
     long now = System.nanoTime();
     this.leaderIsBetterPrepared = leaderIsBetterPrepared;
     if (!view.leads()) {
-      detectVipHeldWhileClusterHasNoRecords();
+      detectSessionsThatPredateCluster();
     }
     servedBeforeCluster &= !view.leads();
     mayPredateCluster =
@@ -194,7 +194,7 @@ public final class QuorumLossRecovery {
     }
     if (!status.quorum()) {
       quorumRestoredNanos = null;
-      resetWaitForLocalSessionCommit();
+      stopWaitingForLocalSessionsToCommit();
       handleNoQuorum(localReplicaRestored, now);
     } else {
       quorumLostNanos = null;
@@ -268,7 +268,7 @@ public final class QuorumLossRecovery {
       long nowNanos) {
     boolean ingests = view.state() == NodeState.INGESTING;
     if (!ingests || view.epoch() != epoch) {
-      resetWaitForLocalSessionCommit();
+      stopWaitingForLocalSessionsToCommit();
       epoch = view.epoch();
     }
     if (!ingests) {
@@ -281,13 +281,13 @@ public final class QuorumLossRecovery {
     return merged != null && merged.isDone();
   }
 
-  private void resetWaitForLocalSessionCommit() {
+  private void stopWaitingForLocalSessionsToCommit() {
     ingestsSince = null;
     merged = null;
   }
 
   private void handleQuorumRestored(
-      LogStatus status, NodeState state, long quorumRestoredForNanos) {
+      LogStatus status, NodeState state, long nanosSinceQuorumRestored) {
     if (state == NodeState.INGESTING) {
       return;
     }
@@ -295,15 +295,15 @@ public final class QuorumLossRecovery {
       finishRecovery(
           "another host now receives the traffic, so the sessions created here without a quorum are"
               + " not replicated");
-    } else if (quorumRestoredForNanos >= LEADERSHIP_REQUEST_TIMEOUT.toNanos()) {
+    } else if (nanosSinceQuorumRestored >= LEADERSHIP_REQUEST_TIMEOUT.toNanos()) {
       finishRecovery("this member did not become leader before the timeout");
       log.error(
           "Sessions that this member created without a quorum were not replicated, because it could"
               + " not become leader.");
     } else if (needsLeadershipToReplicateSessions()
-        && contents.isCaughtUp()
+        && contents.hasLocalReplicaCaughtUp()
         && isAnotherMemberLeader(status)
-        && quorumRestoredForNanos >= settleTime.toNanos()) {
+        && nanosSinceQuorumRestored >= settleTime.toNanos()) {
       // Two hosts may hold the VIP just after a partition heals. The quorum has been back long
       // enough for keepalived to resolve that, so this member can safely request leadership.
       warning =
@@ -356,10 +356,10 @@ public final class QuorumLossRecovery {
     var unused =
         write
             .apply(request)
-            .whenComplete((report, error) -> loop.execute(() -> onWriteEnded(report, error)));
+            .whenComplete((report, error) -> loop.execute(() -> onRestoreFromLocalReplicaEnded(report, error)));
   }
 
-  private void onWriteEnded(@Nullable WriteReport report, @Nullable Throwable error) {
+  private void onRestoreFromLocalReplicaEnded(@Nullable WriteReport report, @Nullable Throwable error) {
     writesInFlight--;
     boolean failed = report == null || !report.errors().isEmpty();
     if (!failed && writesInFlight == 0) {

@@ -79,8 +79,8 @@ final class VipHoldDown {
   }
 
   /** Returns whether the VIP has been on this host long enough for leadership to follow it. */
-  boolean hasVipStayedLongEnough(long now) {
-    return vipHere && now - arrivedNanos >= requiredStayNanos;
+  boolean hasVipStayedLongEnough(long nowNanos) {
+    return vipHere && nowNanos - arrivedNanos >= requiredStayNanos;
   }
 
   /** Returns whether the VIP has recently moved to and from this host several times. */

@@ -175,7 +175,7 @@ public final class NodeComponents {
             endpoints,
             new FeedLifecycleListener());
     this.vipMonitor =
-        new LocalVipMonitor(config, host, threads.watch(), () -> loop.execute(this::onVipMoved));
+        new LocalVipMonitor(config, host, threads.vipPoller(), () -> loop.execute(this::onVipMoved));
     this.members =
         new ClusterMemberView(
             raft, config.name(), tuning.memberStatusMaxAge(), config.clockLimit());
@@ -186,7 +186,7 @@ public final class NodeComponents {
     this.proposer = new Proposer(raft, table, gate, loop, tuning);
     this.leaderClockOffset = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);
     TableView toWrite = new LocalTimeTableView(table, leaderClockOffset::leaderClockAheadMs);
-    raft.preferHeirs(successors.successorOrder());
+    raft.preferHeirs(successors.raftMemberPreferenceOrder());
     this.purgeCompactor = new PurgeLogCompactor(raft);
     this.purges = new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor);
     this.digests = new DigestChecker(proposer, table, members, loop, tuning, config.digestEvery());
@@ -282,7 +282,7 @@ public final class NodeComponents {
             config,
             maintenanceMode,
             raft,
-            threads.track(),
+            threads.trackFileWriter(),
             promotion::stateSnapshot,
             readiness::localReadiness,
             feeds,
@@ -339,7 +339,7 @@ public final class NodeComponents {
             () -> gate.mayPropose(UpgradeGate.LABELS),
             vipMonitor,
             promotion::sourcesAndSinksOfCurrentTerm,
-            new SessionMerge.ForwardingThreads(loop, threads.ingest(), threads.watch()));
+            new SessionMerge.ForwardingThreads(loop, threads.ingest(), threads.vipPoller()));
     this.status =
         new NodeStatusAssembler(
             config,
@@ -375,7 +375,7 @@ public final class NodeComponents {
 
   /** Applies a reloaded configuration to the running components. Thread-safe. */
   public void reconfigure(
-      NodeConfig next, List<EndpointFactory> kinds, Predicate<Feed> shouldReopen) {
+      NodeConfig next, List<EndpointFactory> endpointFactories, Predicate<Feed> shouldReopen) {
     configuredMembership = next.log();
     limits.reconfigure(next.limits());
     readiness.reconfigure(next);
@@ -385,7 +385,7 @@ public final class NodeComponents {
             () -> {
               standbySync.reconfigure(next.materialise());
               if (!config.witness()) {
-                feeds.reconfigure(next.feeds(), kinds, shouldReopen);
+                feeds.reconfigure(next.feeds(), endpointFactories, shouldReopen);
               }
             });
   }

@@ -51,7 +51,7 @@ public final class NodeEventDispatcher {
    */
   public void initializeBeforeRaftLogStarts() {
     components.table.onApplied(
-        new ControlEntryListener(components.threads.node(), this::onLeaderOrOperatorEntryApplied));
+        new ControlEntryListener(components.threads.node(), this::onControlEntryOrSnapshotApplied));
     components.table.onApplied(components.clears);
     components.table.onApplied(components.purgeCompactor);
     components.table.onApplied(components.standbySync);
@@ -67,7 +67,7 @@ public final class NodeEventDispatcher {
         components.members,
         components.table);
     components.vipMonitor.start();
-    components.recovery.detectVipHeldWhileClusterHasNoRecords();
+    components.recovery.detectSessionsThatPredateCluster();
     components.track.start(components.tuning.trackFileInterval());
     components.threads.node().execute(components.changes::notifyIfStateChanged);
   }
@@ -88,7 +88,7 @@ public final class NodeEventDispatcher {
         components.tuning.memberStatusInterval(), this::refreshClusterViewAndPublishStatus);
     components
         .threads
-        .watch()
+        .vipPoller()
         .scheduleRepeating(components.tuning.vipPollInterval(), components.vipMonitor::poll);
     components.stallWatch.start();
     components
@@ -181,8 +181,8 @@ public final class NodeEventDispatcher {
    * has started or stopped the replication of a farm. Called after a leader's first log entry
    * (OPEN), an operator command or a snapshot is applied.
    */
-  private void onLeaderOrOperatorEntryApplied() {
-    components.promotion.continuePromotionOrRestartIfSuperseded();
+  private void onControlEntryOrSnapshotApplied() {
+    components.promotion.continueOrRestartPromotion();
     if (!components.config.witness()) {
       components.feeds.openStartedAndCloseStoppedFeeds();
     }
@@ -198,10 +198,10 @@ public final class NodeEventDispatcher {
     components.readiness.recompute();
     MemberReadiness readiness = components.readiness.localReadiness();
     if (components.config.witness()) {
-      components.transfers.handOverBecauseIneligibleToLead(promotion.isLeader());
+      components.transfers.handOverFromWitnessOrMaintenanceMode(promotion.isLeader());
     } else if (components.maintenanceMode.isEnabled()) {
       components.transfers.updateReadinessWithoutTransferringLeadership(readiness);
-      components.transfers.handOverBecauseIneligibleToLead(promotion.isLeader());
+      components.transfers.handOverFromWitnessOrMaintenanceMode(promotion.isLeader());
     } else {
       components.transfers.handOverToVipHolder(isLeadingWithoutVip(), readiness);
       components.transfers.handOverIfNotReady(promotion.isLeader(), readiness);

@@ -95,12 +95,12 @@ public final class NodeShutdown {
             (transfer.isDone() && isLeader())
                 || components.successors.findBestSuccessor().isEmpty();
     Duration timeout =
-        Collections.min(List.of(MAX_HANDOVER_WAIT, components.track.maxVipHoldTime()));
+        Collections.min(List.of(MAX_HANDOVER_WAIT, components.track.maxTimeToKeepVipAfterStepDown()));
     boolean ended =
         awaitCondition(
-            () -> !components.track.hasHighVrrpPriorityAndMayHoldVip() || failed.getAsBoolean(),
+            () -> !components.track.mayStillBeKeepingVip() || failed.getAsBoolean(),
             timeout);
-    if (!ended || components.track.hasHighVrrpPriorityAndMayHoldVip()) {
+    if (!ended || components.track.mayStillBeKeepingVip()) {
       log.warn("No other member has taken the VIP yet. This member stops anyway.");
     } else if (!awaitCondition(
         () -> components.merge.queues().stream().allMatch(q -> q.depth() == 0), STEP_TIMEOUT)) {
@@ -120,7 +120,7 @@ public final class NodeShutdown {
             met.complete(null);
           }
         };
-    components.threads.watch().scheduleRepeating(POLL, check);
+    components.threads.vipPoller().scheduleRepeating(POLL, check);
     return awaitSuccessWithin(met, timeout);
   }
 
@@ -170,7 +170,7 @@ public final class NodeShutdown {
     CompletableFuture<Void> fileReset = new CompletableFuture<>();
     components
         .threads
-        .track()
+        .trackFileWriter()
         .execute(
             () -> {
               components.track.close();

@@ -65,7 +65,7 @@ final class NodeThreadWatchdog {
   void start() {
     if (!components.config.witness()) {
       components.threads.node().scheduleRepeating(INTERVAL, this::recordHeartbeat);
-      components.threads.watch().scheduleRepeating(INTERVAL, this::checkForStall);
+      components.threads.vipPoller().scheduleRepeating(INTERVAL, this::checkForStall);
     }
   }
 
@@ -82,7 +82,7 @@ final class NodeThreadWatchdog {
     if (file != null && writeQueued.compareAndSet(false, true)) {
       components
           .threads
-          .track()
+          .trackFileWriter()
           .execute(
               () -> {
                 writeQueued.set(false);

@@ -10,12 +10,12 @@ import io.ssyncd.node.base.NodeLoop;
  *
  * @param node owns the promotion and replication state
  * @param ingest batches changes and proposes them to the Raft log
- * @param watch polls the operating system, mainly for the VIP
- * @param track writes keepalived's track file
+ * @param vipPoller polls the operating system, mainly for the VIP
+ * @param trackFileWriter writes keepalived's track file
  * @param persistence saves when the replica was last up to date
  */
 record NodeThreads(
-    NodeLoop node, NodeLoop ingest, NodeLoop watch, NodeLoop track, NodeLoop persistence)
+    NodeLoop node, NodeLoop ingest, NodeLoop vipPoller, NodeLoop trackFileWriter, NodeLoop persistence)
     implements AutoCloseable {
 
   static NodeThreads of(String member) {
@@ -32,8 +32,8 @@ record NodeThreads(
   public void close() {
     node.close();
     ingest.close();
-    watch.close();
-    track.close();
+    vipPoller.close();
+    trackFileWriter.close();
     persistence.close();
   }
 }

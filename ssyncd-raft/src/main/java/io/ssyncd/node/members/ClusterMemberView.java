@@ -254,7 +254,7 @@ public final class ClusterMemberView {
    *
    * @return a member that has the feature, or empty if this host is not expected to have it
    */
-  public Optional<String> findPeerShowingFeatureIsRequired(String featureName) {
+  public Optional<String> findPeerWithExpectedHostFeature(String featureName) {
     List<MemberInfo> others =
         listMembers().stream()
             .filter(known -> !known.name().equals(self))
@@ -294,7 +294,7 @@ public final class ClusterMemberView {
       lagMs = replicationLagMs(status.appliedIndex(), Duration.ZERO);
     } else if (memberInfo.statusMessage() != null) {
       applied = memberInfo.statusMessage().appliedIndex();
-      lagEntries = Math.max(0, commitIndexAtTimeAgo(statusMaxAge) - applied);
+      lagEntries = Math.max(0, pastCommitIndex(statusMaxAge) - applied);
       lagMs = replicationLagMs(applied, statusMaxAge);
     }
     return new NodeStatus.MemberStatus(
@@ -418,8 +418,8 @@ public final class ClusterMemberView {
     return time.toNanos() / 1e6;
   }
 
-  private synchronized long commitIndexAtTimeAgo(Duration age) {
-    long then = System.nanoTime() - age.toNanos();
+  private synchronized long pastCommitIndex(Duration timeAgo) {
+    long then = System.nanoTime() - timeAgo.toNanos();
     long index = 0;
     for (CommitIndexSample sample : samples) {
       if (sample.atNanos() - then <= 0) {
@@ -491,13 +491,13 @@ public final class ClusterMemberView {
    * Returns whether a member is another reachable voter that is neither a witness nor in
    * maintenance mode.
    */
-  boolean isEligibleSuccessor(MemberInfo known) {
-    LogMember member = known.member();
+  boolean isEligibleSuccessor(MemberInfo memberInfo) {
+    LogMember member = memberInfo.member();
     return !member.name().equals(self)
         && !member.witness()
         && member.voter()
         && member.reachable()
-        && !known.readiness().isInMaintenance();
+        && !memberInfo.readiness().isInMaintenance();
   }
 
   /** Returns whether the member last reported that it is in maintenance mode. */

@@ -150,7 +150,7 @@ final class DigestComparison {
   private static MarkedScopes.@Nullable Marked findDigestOfScope(
       ReportedDigest reported, Scope scope) {
     MemberStatusMessage.StateDigest mark = requireDigest(reported);
-    return mark.scopes().getOrDefault(scope, mark.scopesComplete() ? EMPTY_SCOPE_DIGEST : null);
+    return mark.scopes().getOrDefault(scope, mark.listsAllScopes() ? EMPTY_SCOPE_DIGEST : null);
   }
 
   /** Describes which members differ and where, such as {@code lb1, lb2 versus lb3, in http f1}. */

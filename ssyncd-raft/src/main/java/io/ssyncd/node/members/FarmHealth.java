@@ -60,25 +60,25 @@ public record FarmHealth(SortedMap<String, FarmProblemType> problems) {
             (subject, its) -> {
               boolean farm = subject.startsWith(FARM_PREFIX);
               if (its.impact() == Readiness.Impact.OUTAGE && (farm || its.isProblem())) {
-                problems.put(toLegacySubjectName(subject), FarmProblemType.AWAY);
+                problems.put(toLegacyProblemKey(subject), FarmProblemType.AWAY);
               } else if (farm && its.isProblem() && its.state() == Readiness.State.NOT_READY) {
                 boolean sendsNoEvents = its.impact() == Readiness.Impact.NOT_REPLICATED;
                 problems.put(
-                    toLegacySubjectName(subject),
+                    toLegacyProblemKey(subject),
                     sendsNoEvents ? FarmProblemType.DEAF : FarmProblemType.UNPREPARED);
               }
             });
     return new FarmHealth(problems);
   }
 
-  private static String toLegacySubjectName(String subject) {
-    return switch (subject) {
+  private static String toLegacyProblemKey(String readinessSubject) {
+    return switch (readinessSubject) {
       case MemberReadiness.VIP -> VIP;
       case MemberReadiness.MAINTENANCE -> MAINTENANCE;
       default ->
-          subject.startsWith(FARM_PREFIX)
-              ? subject.substring(FARM_PREFIX.length())
-              : OTHER_PREFIX + subject;
+          readinessSubject.startsWith(FARM_PREFIX)
+              ? readinessSubject.substring(FARM_PREFIX.length())
+              : OTHER_PREFIX + readinessSubject;
     };
   }
 

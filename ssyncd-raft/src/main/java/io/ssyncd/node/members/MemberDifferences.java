@@ -34,7 +34,7 @@ public final class MemberDifferences {
       if (member == null) {
         all.add(configured.getKey() + " is in the file but is not a member");
       } else {
-        addDifferencesOfMember(configured.getValue(), member, all);
+        addMismatchesWithConfigFile(configured.getValue(), member, all);
       }
     }
     actualMembers
@@ -56,7 +56,7 @@ public final class MemberDifferences {
                     + "."));
   }
 
-  private static void addDifferencesOfMember(
+  private static void addMismatchesWithConfigFile(
       MemberAddress configured, LogMember member, List<String> differences) {
     if (!configured.text().equals(member.address())) {
       differences.add(

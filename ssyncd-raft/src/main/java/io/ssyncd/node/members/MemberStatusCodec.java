@@ -127,8 +127,8 @@ public final class MemberStatusCodec {
   }
 
   /** Writes a field with a name and a payload, or nothing if it does not fit. */
-  private static void putNamedField(ByteBuffer to, int tag, String farm, byte[] payload) {
-    byte[] name = farm.getBytes(StandardCharsets.UTF_8);
+  private static void putNamedField(ByteBuffer to, int tag, String fieldName, byte[] payload) {
+    byte[] name = fieldName.getBytes(StandardCharsets.UTF_8);
     int length = 1 + name.length + payload.length;
     if (name.length < 256 && to.remaining() >= 3 + length) {
       putFieldHeader(to, tag, length).put((byte) name.length).put(name).put(payload);
@@ -151,7 +151,7 @@ public final class MemberStatusCodec {
             .putLong(stateDigest.index())
             .putLong(parseHexDigest(stateDigest.digest()));
     int completeFlagPosition = body.position();
-    body.put((byte) (stateDigest.scopesComplete() ? 1 : 0));
+    body.put((byte) (stateDigest.listsAllScopes() ? 1 : 0));
     int end = Math.min(to.position() + MAX_SCOPE_BYTES, to.capacity());
     for (Map.Entry<Scope, MarkedScopes.Marked> each : stateDigest.scopes().entrySet()) {
       byte[] name = each.getKey().name().getBytes(StandardCharsets.UTF_8);
@@ -261,7 +261,7 @@ public final class MemberStatusCodec {
     if (mark != null) {
       mark =
           new MemberStatusMessage.StateDigest(
-              mark.index(), mark.digest(), mark.scopesComplete(), scopes);
+              mark.index(), mark.digest(), mark.listsAllScopes(), scopes);
     }
     FarmHealth health = new FarmHealth(problems);
     return new MemberStatusMessage(

@@ -103,14 +103,14 @@ public record MemberStatusMessage(
    *
    * @param index the log index of that entry
    * @param digest the digest of the whole state
-   * @param scopesComplete whether {@code scopes} lists every non-empty farm, table and map
+   * @param listsAllScopes whether {@code scopes} lists every non-empty farm, table and map
    * @param scopes the record count and digest per farm, table or map, as far as they are known and
    *     fit into the message
    */
   public record StateDigest(
       long index,
       String digest,
-      boolean scopesComplete,
+      boolean listsAllScopes,
       SortedMap<Scope, MarkedScopes.Marked> scopes) {
     public StateDigest {
       scopes = Collections.unmodifiableSortedMap(new TreeMap<>(scopes));

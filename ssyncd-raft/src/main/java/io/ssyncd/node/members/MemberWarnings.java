@@ -24,15 +24,15 @@ import org.jspecify.annotations.Nullable;
  * ready for a failover.
  *
  * @param self this member's name
- * @param clockLimit the clock difference between members above which a warning is raised
- * @param failure takes a member's name and returns why that member is unreachable, or null if the
+ * @param maxClockOffset the clock difference between members above which a warning is raised
+ * @param unreachableReason takes a member's name and returns why that member is unreachable, or null if the
  *     reason is unknown
  * @param peers the members with their latest status messages
  */
 record MemberWarnings(
     String self,
-    Duration clockLimit,
-    Function<String, @Nullable String> failure,
+    Duration maxClockOffset,
+    Function<String, @Nullable String> unreachableReason,
     List<ClusterMemberView.MemberInfo> peers) {
 
   List<Warning> collect(List<NodeStatus.MemberStatus> members) {
@@ -45,7 +45,7 @@ record MemberWarnings(
                     + " at "
                     + member.address()
                     + " is unreachable"
-                    + Optional.ofNullable(failure.apply(member.name()))
+                    + Optional.ofNullable(unreachableReason.apply(member.name()))
                         .map(why -> ": " + why)
                         .orElse(". This daemon's log gives the cause."),
                 WarningField.MEMBER.withValue(member.name())));
@@ -61,7 +61,7 @@ record MemberWarnings(
                 WarningField.MEMBER.withValue(member.name())));
       }
       Double offset = member.clockOffsetMs();
-      if (offset != null && Math.abs(offset) > ClusterMemberView.toMillis(clockLimit)) {
+      if (offset != null && Math.abs(offset) > ClusterMemberView.toMillis(maxClockOffset)) {
         all.add(
             WarningCatalogue.CLOCK_OFFSET.createWarning(
                 "The clock of "
@@ -75,7 +75,7 @@ record MemberWarnings(
       }
     }
     maintenanceWarnings(members).forEach(all::add);
-    buildWarningsForPeersWithUnpreparedPound().forEach(all::add);
+    warningsForPeersThatWouldRefuseSessions().forEach(all::add);
     buildWarningsForPeersUnableToTakeVip().forEach(all::add);
     duplicateVipWarning().ifPresent(all::add);
     all.addAll(configMismatchWarnings());
@@ -133,7 +133,7 @@ record MemberWarnings(
    * Warns about other members whose Pound would refuse replicated sessions after a failover. This
    * member is left out, because its own Pound checks produce more detailed warnings.
    */
-  private Stream<Warning> buildWarningsForPeersWithUnpreparedPound() {
+  private Stream<Warning> warningsForPeersThatWouldRefuseSessions() {
     return peers.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
         .filter(

@@ -47,7 +47,7 @@ public final class SuccessorSelector {
    * Returns the ordering that {@link #findBestSuccessor} uses, so that the Raft log can choose a
    * successor too. The better member is greater.
    */
-  public Comparator<LogMember> successorOrder() {
+  public Comparator<LogMember> raftMemberPreferenceOrder() {
     return Comparator.comparing(MemberInfo::of, successorPreferenceOrder());
   }
 
@@ -92,9 +92,9 @@ public final class SuccessorSelector {
    * a failover to this member. Returns false if the name is this member's own, or if the named
    * member has sent no status message.
    *
-   * @param own this member's readiness for a failover
+   * @param ownReadiness this member's readiness for a failover
    */
-  public boolean isBetterPreparedThanSelf(@Nullable String member, MemberReadiness own) {
+  public boolean isBetterPreparedThanSelf(@Nullable String member, MemberReadiness ownReadiness) {
     return !self.equals(member)
         && members
             .find(member)
@@ -102,7 +102,7 @@ public final class SuccessorSelector {
                 known ->
                     known.statusMessage() != null
                         && MemberReadinessRanking.hasFewerOutagesOrSessionLosses(
-                            known.readiness(), own))
+                            known.readiness(), ownReadiness))
             .isPresent();
   }
 

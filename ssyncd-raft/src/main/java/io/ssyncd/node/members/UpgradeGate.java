@@ -107,7 +107,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
     boolean mayScanState = formatCode != LABELS || before == null;
     boolean open =
         members.membersNotKnownToSupportLogFormat(formatCode).isEmpty()
-            || mayScanState && isFormatInReplicatedState(formatCode);
+            || mayScanState && doesReplicatedStateUseFormat(formatCode);
     cachedChecks.put(formatCode, new CachedFormatSupport(open, at));
     return open;
   }
@@ -118,7 +118,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
    * <p>For the format {@link #LABELS} (sessions with stable service IDs), this check scans all
    * Pound sessions. The caller therefore repeats it only after a leader change or a backup restore.
    */
-  private boolean isFormatInReplicatedState(int formatCode) {
+  private boolean doesReplicatedStateUseFormat(int formatCode) {
     return formatCode == LABELS
         ? table.counts().keySet().stream()
             .filter(scope -> scope.kind().isProxy())

@@ -78,8 +78,8 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
     wake.run();
   }
 
-  private void warnOnceIfQueueOverflowed(boolean queued) {
-    if (!queued && overflowing.compareAndSet(false, true)) {
+  private void warnOnceIfQueueOverflowed(boolean wasRecordQueued) {
+    if (!wasRecordQueued && overflowing.compareAndSet(false, true)) {
       log.warn(
           "{}: The queue of sessions to forward to the leader is full. Further sessions are not"
               + " replicated until their client sends another request or this member becomes"
@@ -98,7 +98,7 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
    *     the VIP or the VIP's location is unknown
    * @return whether some records are still waiting for the VIP to be detected on this host
    */
-  boolean queueRecordsAndCheckIfAnyAwaitVip(Duration timeSinceVipLeft) {
+  boolean queueEligibleRecordsAndCheckIfAnyRemain(Duration timeSinceVipLeft) {
     long nowMs = nowMs();
     // Forward xt_recent and nftables records even after the VIP has left. Clients with a stale ARP
     // entry still reach this host's NAT rules, so these records belong to real clients. This

@@ -96,7 +96,7 @@ final class RecordForwarder {
       return;
     }
     BatchBuilder batch = new BatchBuilder();
-    List<SessionRecord> records = fillBatch(batch);
+    List<SessionRecord> records = fillBatchWithUnacknowledgedRecords(batch);
     if (records.isEmpty()) {
       return;
     }
@@ -110,7 +110,7 @@ final class RecordForwarder {
                     thread.execute(() -> onResponse(number, records, response, error)));
   }
 
-  private List<SessionRecord> fillBatch(BatchBuilder batch) {
+  private List<SessionRecord> fillBatchWithUnacknowledgedRecords(BatchBuilder batch) {
     long ahead = aheadMs.getAsLong();
     List<SessionRecord> taken = new ArrayList<>();
     for (SessionRecord record :
@@ -139,7 +139,7 @@ final class RecordForwarder {
     if (response != null && RecordForwardingCodec.isSuccessResponse(response)) {
       queue.onAcknowledged(records);
       retry.reset();
-      resumeSendingIfRequestIsLatest(respondedRequestNumber);
+      resumeSendingUnlessNewerRequestWasSent(respondedRequestNumber);
       return;
     }
     queue.onForwardingFailed();
@@ -155,10 +155,10 @@ final class RecordForwarder {
     }
     NodeLoop.Timer unused =
         thread.schedule(
-            retry.nextDelay(), () -> resumeSendingIfRequestIsLatest(respondedRequestNumber));
+            retry.nextDelay(), () -> resumeSendingUnlessNewerRequestWasSent(respondedRequestNumber));
   }
 
-  private void resumeSendingIfRequestIsLatest(long finishedRequestNumber) {
+  private void resumeSendingUnlessNewerRequestWasSent(long finishedRequestNumber) {
     if (finishedRequestNumber == requestNumber) {
       busy = false;
       wake.run();

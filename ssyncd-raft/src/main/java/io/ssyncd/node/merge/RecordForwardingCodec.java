@@ -36,8 +36,8 @@ final class RecordForwardingCodec {
     return payload.length > 0 && payload[0] == TAG;
   }
 
-  static byte[] encodeRequest(BatchBuilder puts) {
-    byte[] batch = puts.encode("-", 1, 1);
+  static byte[] encodeRequest(BatchBuilder recordBatch) {
+    byte[] batch = recordBatch.encode("-", 1, 1);
     return ByteBuffer.allocate(1 + batch.length).put(TAG).put(batch).array();
   }
 

@@ -161,7 +161,7 @@ public final class SessionMerge implements StatusPart, TableListener {
     String leader = raft.status().leader();
     boolean waiting = false;
     for (RecordForwarder forwarder : forwarders.values()) {
-      waiting |= forwarder.queue().queueRecordsAndCheckIfAnyAwaitVip(vipGone);
+      waiting |= forwarder.queue().queueEligibleRecordsAndCheckIfAnyRemain(vipGone);
       if (leader != null) {
         forwarder.sendNextBatchToLeader(leader);
       }

@@ -135,7 +135,7 @@ public final class HandoverPolicy {
       futile.keySet().retainAll(problems.keySet());
     }
     if (!leads && now - roleNanos >= holdDownNanos) {
-      recordProblemsThatEasedAfterHandover();
+      rememberProblemsCausedByBeingLeader();
     }
     futile.forEach(
         (subject, its) -> {
@@ -150,7 +150,7 @@ public final class HandoverPolicy {
         });
   }
 
-  private void recordProblemsThatEasedAfterHandover() {
+  private void rememberProblemsCausedByBeingLeader() {
     atHandover.forEach(
         (subject, before) -> {
           ReadinessProblem now = problems.get(subject);

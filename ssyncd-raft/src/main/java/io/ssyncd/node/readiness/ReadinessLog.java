@@ -24,9 +24,9 @@ public final class ReadinessLog {
     members.forEach(this::logChanges);
   }
 
-  private void logChanges(String member, MemberReadiness now) {
-    MemberReadiness before = logged.put(member, now);
-    now.problems()
+  private void logChanges(String member, MemberReadiness currentReadiness) {
+    MemberReadiness before = logged.put(member, currentReadiness);
+    currentReadiness.problems()
         .forEach(
             (subject, its) -> {
               if (before != null && isSameProblem(before.get(subject), its)) {
@@ -42,7 +42,7 @@ public final class ReadinessLog {
                 log.warn("{}", describeProblem(member, subject, its));
               }
             });
-    if (now.problems().isEmpty() && (before == null || !before.problems().isEmpty())) {
+    if (currentReadiness.problems().isEmpty() && (before == null || !before.problems().isEmpty())) {
       log.info("{} is ready.", member);
     }
   }

@@ -91,7 +91,7 @@ public final class MemberStatusPublisher {
             backendStates(),
             services.statusMessages(),
             readiness,
-            optionalSetupFeaturesOfThisHost(),
+            presentOptionalHostFeatures(),
             RELEASE));
   }
 
@@ -137,7 +137,7 @@ public final class MemberStatusPublisher {
     }
   }
 
-  private Set<String> optionalSetupFeaturesOfThisHost() {
+  private Set<String> presentOptionalHostFeatures() {
     return feeds.activeFeeds().stream()
         .flatMap(local -> local.optionalHostFeatures().entrySet().stream())
         .filter(Map.Entry::getValue)

@@ -47,7 +47,7 @@ public final class ReadinessMonitor {
   private volatile ComputedReadiness result;
 
   private record ComputedReadiness(
-      MemberReadiness own, MemberReadiness reported, long computedAtNanos) {}
+      MemberReadiness localReadiness, MemberReadiness reportedReadiness, long computedAtNanos) {}
 
   /**
    * The components from which this member's failover readiness is computed.
@@ -93,7 +93,7 @@ public final class ReadinessMonitor {
    * MemberReadiness#CLUSTER}).
    */
   public MemberReadiness localReadiness() {
-    return result.own();
+    return result.localReadiness();
   }
 
   /**
@@ -103,8 +103,8 @@ public final class ReadinessMonitor {
   public MemberReadiness reportedReadiness() {
     ComputedReadiness last = result;
     return System.nanoTime() - last.computedAtNanos() < MAX_AGE.toNanos()
-        ? last.reported()
-        : last.reported()
+        ? last.reportedReadiness()
+        : last.reportedReadiness()
             .with(MemberReadiness.DAEMON, Readiness.notReady("the daemon's main loop is stalled"));
   }
 
@@ -167,16 +167,16 @@ public final class ReadinessMonitor {
               .evaluate(
                   setup, inputs.table(), local.sink().countRecordsForThisSink(counts), nowNanos);
       subjects.put(
-          WarningSubjects.ofFeed(feed), own.worseOf(checkForSetupThatOnlyPeersHave(local)));
+          WarningSubjects.ofFeed(feed), own.worseOf(checkForMissingHostFeatures(local)));
     }
   }
 
-  private Readiness checkForSetupThatOnlyPeersHave(LocalFeed local) {
+  private Readiness checkForMissingHostFeatures(LocalFeed local) {
     for (Map.Entry<String, Boolean> part : new TreeMap<>(local.optionalHostFeatures()).entrySet()) {
       Optional<String> other =
           part.getValue()
               ? Optional.empty()
-              : inputs.members().findPeerShowingFeatureIsRequired(part.getKey());
+              : inputs.members().findPeerWithExpectedHostFeature(part.getKey());
       if (other.isPresent()) {
         return Readiness.unavailable(
             part.getKey() + " exists on " + other.get() + " but is missing on this member");
@@ -220,7 +220,7 @@ public final class ReadinessMonitor {
             .isPresent();
     long records = 0;
     for (LocalFeed local : inputs.feeds().activeFeeds()) {
-      records += local.standbyController().countRecordsOverdueInForwarding(nowNanos);
+      records += local.standbyController().countDelayedForwardedRecords(nowNanos);
     }
     return records == 0 || !leaderMerges
         ? Readiness.READY

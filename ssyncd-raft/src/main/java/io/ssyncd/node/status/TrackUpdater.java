@@ -194,7 +194,7 @@ public final class TrackUpdater {
     }
     if (vipFollowsLeader && !maintenanceMode.isEnabled()) {
       now = adjustForHandover(now, view, nanos);
-      if (now.value() == TrackFile.FORCE_FAULT && vipMonitor.isKeepalivedInExternalFault()) {
+      if (now.value() == TrackFile.FORCE_FAULT && vipMonitor.isKeepalivedInFaultNotCausedBySsyncd()) {
         now =
             new TrackPolicy.TrackValue(
                 TrackFile.CANNOT_SERVE_ALL,
@@ -273,7 +273,7 @@ public final class TrackUpdater {
    * keep it (a track file value of at least {@link TrackFile#DEGRADED}). Unlike {@link
    * #isKeepingVipForSuccessor}, this can also be true during an election.
    */
-  public boolean hasHighVrrpPriorityAndMayHoldVip() {
+  public boolean mayStillBeKeepingVip() {
     return currentValue.value() >= TrackFile.DEGRADED && vipMonitor.vipWatch().mayHoldVip();
   }
 
@@ -281,7 +281,7 @@ public final class TrackUpdater {
    * Returns the longest time for which this member keeps the VIP after it stops being the leader,
    * while it waits for the new leader to become ready.
    */
-  public Duration maxVipHoldTime() {
+  public Duration maxTimeToKeepVipAfterStepDown() {
     return hold.maxHoldTime();
   }
 

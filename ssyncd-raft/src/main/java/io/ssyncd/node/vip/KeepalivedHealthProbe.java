@@ -58,7 +58,7 @@ final class KeepalivedHealthProbe {
   private @Nullable String findVipUnavailableReason() throws IOException {
     OptionalLong unread = host.unreadVrrpBytes();
     boolean running = unread.isPresent();
-    detectHangFromQueueSize(unread.orElse(0));
+    detectHangFromVrrpReceiveQueue(unread.orElse(0));
     expectsKeepalived |= running;
     for (InetAddress address : addresses) {
       Optional<String> down = host.findDownInterface(address);
@@ -78,7 +78,7 @@ final class KeepalivedHealthProbe {
    * occurs when a packet reaches keepalived's sending socket before the socket's filter is
    * attached, and is then never read.
    */
-  private void detectHangFromQueueSize(long unreadBytes) {
+  private void detectHangFromVrrpReceiveQueue(long unreadBytes) {
     boolean grew = lastUnreadBytes > 0 && unreadBytes > lastUnreadBytes;
     hung = grew || (hung && unreadBytes == lastUnreadBytes) || unreadBytes >= LONG_QUEUE_BYTES;
     lastUnreadBytes = unreadBytes;

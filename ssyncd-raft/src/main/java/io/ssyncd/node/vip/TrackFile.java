@@ -100,8 +100,8 @@ public final class TrackFile {
    * Returns the track value for a member that is not ready. With {@code promotion.gate = strict},
    * the value puts keepalived into FAULT; otherwise the value is 0.
    */
-  public static int trackValueWhenNotReady(NodeConfig.Gate gate) {
-    return gate == NodeConfig.Gate.STRICT ? FORCE_FAULT : NOT_READY;
+  public static int trackValueWhenNotReady(NodeConfig.Gate promotionGateSetting) {
+    return promotionGateSetting == NodeConfig.Gate.STRICT ? FORCE_FAULT : NOT_READY;
   }
 
   public @Nullable Warning warning() {

@@ -96,7 +96,7 @@ final class VipBlockerDetector {
    * file. While this is true, ssyncd must not also force FAULT through the track file. Otherwise
    * keepalived would stay in FAULT, and ssyncd could not see the original fault end.
    */
-  boolean isKeepalivedInExternalFault() {
+  boolean isKeepalivedInFaultNotCausedBySsyncd() {
     return faulted;
   }
 

@@ -37,9 +37,9 @@ enum VrrpState {
   }
 
   /** Returns the state with the given name, or null if the name is unknown. */
-  static @Nullable VrrpState fromName(String word) {
+  static @Nullable VrrpState fromName(String stateName) {
     for (VrrpState state : values()) {
-      if (state.name().equals(word.toUpperCase(Locale.ROOT))) {
+      if (state.name().equals(stateName.toUpperCase(Locale.ROOT))) {
         return state;
       }
     }

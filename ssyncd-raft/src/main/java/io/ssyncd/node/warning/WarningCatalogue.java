@@ -1468,7 +1468,7 @@ public enum WarningCatalogue {
     return meaning;
   }
 
-  String remedyForManual() {
+  String remedyTextForDocumentation() {
     return remedy;
   }
 

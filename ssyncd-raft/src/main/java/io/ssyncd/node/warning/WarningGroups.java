@@ -102,11 +102,11 @@ public final class WarningGroups {
    * concern the same member. When adding a rule here, make sure that no warning can become its own
    * cause, directly or through other warnings.
    *
-   * @param entry the catalogue entry of {@code effect}
+   * @param effectType the catalogue entry of {@code effect}
    */
-  private static boolean isCauseOf(Warning cause, WarningCatalogue entry, Warning effect) {
+  private static boolean isCauseOf(Warning cause, WarningCatalogue effectType, Warning effect) {
     boolean sameSubject = haveSameField(WarningField.SUBJECT, cause, effect);
-    return switch (entry) {
+    return switch (effectType) {
       case SINK_FAILED, SINK_PARTIAL, NOT_KEPT_CURRENT -> sameSubject && preventsWrites(cause);
       case PROMOTION_LATE -> WarningCatalogue.SINK_FAILED.matches(cause);
       case NO_QUORUM -> WarningCatalogue.INBOUND_BLOCKED.matches(cause);

@@ -64,7 +64,7 @@ public final class WarningsPage {
         .append("\n-->\n")
         .append(INTRODUCTION);
     for (WarningField field : WarningField.values()) {
-      appendRow(page, field.key(), formatWarningCodesWithField(field), field.description());
+      appendRow(page, field.key(), listCodesOfWarningsThatHaveField(field), field.description());
     }
     for (WarningTopic topic : WarningTopic.values()) {
       page.append("\n## ")
@@ -78,14 +78,14 @@ public final class WarningsPage {
               "`" + entry.code() + "`",
               entry.severity().lowerCaseName() + ", " + privacy,
               entry.meaning(),
-              entry.remedyForManual());
+              entry.remedyTextForDocumentation());
         }
       }
     }
     return page.toString();
   }
 
-  private static String formatWarningCodesWithField(WarningField field) {
+  private static String listCodesOfWarningsThatHaveField(WarningField field) {
     String codes =
         Arrays.stream(WarningCatalogue.values())
             .filter(entry -> entry.fields().contains(field))

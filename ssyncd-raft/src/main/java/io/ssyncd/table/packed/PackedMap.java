@@ -224,13 +224,13 @@ public final class PackedMap {
     }
   }
 
-  private static byte[] copyRecord(byte[] from, int record, byte[] to) {
-    int offset = PackedSegment.recordOffset(from, record);
+  private static byte[] copyRecord(byte[] sourceSegment, int recordIndex, byte[] targetSegment) {
+    int offset = PackedSegment.recordOffset(sourceSegment, recordIndex);
     return PackedSegment.add(
-        to,
-        PackedSegment.keyHashAt(from, record),
-        from,
+        targetSegment,
+        PackedSegment.keyHashAt(sourceSegment, recordIndex),
+        sourceSegment,
         offset,
-        PackedSegment.recordLength(from, record));
+        PackedSegment.recordLength(sourceSegment, recordIndex));
   }
 }

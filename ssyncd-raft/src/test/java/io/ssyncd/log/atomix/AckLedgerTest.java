@@ -71,8 +71,8 @@ class AckLedgerTest {
   void refusesToStartWhenLogIsShorterThanAcknowledgedIndex() throws Exception {
     try (StandaloneRaftServer server = open()) {
       assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 100)), 100);
-      assertThat(server.ledgers.acks().index()).isEqualTo(100);
-      assertThat(server.ledgers.acks().term()).isEqualTo(2);
+      assertThat(server.ledgers.acks().acknowledgedIndex()).isEqualTo(100);
+      assertThat(server.ledgers.acks().acknowledgedTerm()).isEqualTo(2);
     }
     flipBit("ssyncd-1.log", 600);
     assertThatExceptionOfType(LogRefusedException.class)
@@ -90,7 +90,7 @@ class AckLedgerTest {
       assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 100)), 100);
       // These ten entries are written but not synced, so they do not count as acknowledged.
       assertThat(server.append("A", 2, 100, 2, entries(2, 10)).lastLogIndex()).isEqualTo(110);
-      assertThat(server.ledgers.acks().index()).isEqualTo(100);
+      assertThat(server.ledgers.acks().acknowledgedIndex()).isEqualTo(100);
       end = new java.io.File(directory.toFile(), "ssyncd-1.log").length();
       assertThat(end).isEqualTo(AtomixTuning.MIN_SEGMENT_BYTES);
     }
@@ -135,13 +135,13 @@ class AckLedgerTest {
   void lowersAcknowledgedIndexBeforeTruncatingLog() throws Exception {
     try (StandaloneRaftServer server = open()) {
       assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 10)), 10);
-      assertThat(server.ledgers.acks().index()).isEqualTo(10);
+      assertThat(server.ledgers.acks().acknowledgedIndex()).isEqualTo(10);
       server.append("B", 3, 5, 2, entries(3, 1));
       // The log is already truncated to index 5, but the new entry is not synced yet.
-      assertThat(server.ledgers.acks().index()).isEqualTo(5);
+      assertThat(server.ledgers.acks().acknowledgedIndex()).isEqualTo(5);
       server.syncer.whenSynced().get(5, TimeUnit.SECONDS);
-      assertThat(server.ledgers.acks().index()).isEqualTo(6);
-      assertThat(server.ledgers.acks().term()).isEqualTo(3);
+      assertThat(server.ledgers.acks().acknowledgedIndex()).isEqualTo(6);
+      assertThat(server.ledgers.acks().acknowledgedTerm()).isEqualTo(3);
     }
     open().close();
   }
@@ -156,7 +156,7 @@ class AckLedgerTest {
       snapshot.openWriter().close();
       snapshot.complete();
       assertAppendedAndSynced(server, server.append("A", 2, 5_000, 0, entries(2, 3)), 5_003);
-      assertThat(server.ledgers.acks().index()).isEqualTo(5_003);
+      assertThat(server.ledgers.acks().acknowledgedIndex()).isEqualTo(5_003);
     }
     try (StandaloneRaftServer server = open()) {
       assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(5_003);
@@ -273,7 +273,7 @@ class AckLedgerTest {
       assertAppendedAndSynced(server, server.append("A", 2, 5, 0, entries(2, 10)), 15);
       assertAppendedAndSynced(server, server.append("A", 2, 15, 2, entries(2, 1), 12), 16);
       assertAppendedAndSynced(server, server.append("B", 3, 7, 0, entries(2, 1)), 16);
-      assertThat(server.ledgers.acks().index()).isEqualTo(16);
+      assertThat(server.ledgers.acks().acknowledgedIndex()).isEqualTo(16);
       assertThat(directory.resolve(file)).exists();
     }
   }

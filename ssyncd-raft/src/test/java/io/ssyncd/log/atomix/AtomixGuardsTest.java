@@ -73,7 +73,7 @@ class AtomixGuardsTest {
    * unresponsive.
    */
   @Test
-  void proposalFailsOverFromUnresponsiveLeader() throws Exception {
+  void resendsProposalToNewLeaderWhenOldLeaderIsUnresponsive() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node old = cluster.leader();
       Node survivor = cluster.followers().get(0);

@@ -137,7 +137,7 @@ class DamagedFilesTest {
   }
 
   @Test
-  void startsWithAllEntriesOrReportsDamagedFile() throws Exception {
+  void memberWithDamagedFileEitherReportsItOrLosesNoEntries() throws Exception {
     long seed = RandomRecords.seedOfThisRun();
     Random random = new Random(seed);
     List<Damage> damages =

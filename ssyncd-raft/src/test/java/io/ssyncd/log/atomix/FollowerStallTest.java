@@ -155,7 +155,7 @@ class FollowerStallTest {
    * in place of the correct entry.
    */
   @Test
-  void skipsEntriesBeforeFirstLogIndex() throws Exception {
+  void followerIgnoresAppendedEntriesThatPrecedeStartOfItsLog() throws Exception {
     try (StandaloneRaftServer server = StandaloneRaftServer.openGuarded(directory, NEVER)) {
       assertAppendedUpTo(server.append("A", 1, 0, 0, entries(1, 5, 10), 5), 5);
       Snapshot snapshot =
@@ -207,7 +207,7 @@ class FollowerStallTest {
   }
 
   @Test
-  void ignoresResponseToRequestSentBeforeFollowerStateReset() throws Exception {
+  void leaderIgnoresLateResponseAfterResettingFollowerProgress() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       StaleResponseFilter staleFilter = new StaleResponseFilter(server.context);
       MemberId b = MemberId.from("B");

@@ -100,7 +100,7 @@ class MemberMessagesTest {
   }
 
   @Test
-  void probeMatchesGoldenBytes() {
+  void reachabilityProbeKeepsItsWireFormat() {
     byte[] encoded = new Probe(1, 2, 3, new byte[] {7, 8}).encode();
     String fixed = "01" + "0000000000000001" + "0000000000000002" + "0000000000000003";
     assertThat(encoded).isEqualTo(bytes(fixed + "0708"));

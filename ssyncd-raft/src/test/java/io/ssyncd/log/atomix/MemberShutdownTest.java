@@ -73,7 +73,7 @@ class MemberShutdownTest {
             transport,
             null,
             ledgers,
-            new LogEndTracker(ledgers.acks().term(), files.verifyAndRecover(ledgers)),
+            new LogEndTracker(ledgers.acks().acknowledgedTerm(), files.verifyAndRecover(ledgers)),
             new RecordingMachine(),
             new RecordingListener());
     member.start();

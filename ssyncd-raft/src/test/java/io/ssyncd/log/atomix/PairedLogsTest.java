@@ -152,7 +152,7 @@ class PairedLogsTest {
   }
 
   @Test
-  void survivorFormsNewClusterFromItsLog() throws Exception {
+  void survivingMemberFormsNewClusterAfterLeaderCrashes() throws Exception {
     AtomixLog a = startSingleMember("pair-1", "a", 1, false);
     Introduced joinResponse = join(2, "b", 1);
     AtomixLog b =

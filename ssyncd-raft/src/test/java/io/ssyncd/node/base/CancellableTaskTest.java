@@ -26,7 +26,7 @@ class CancellableTaskTest {
   }
 
   @Test
-  void taskStoppedAfterExpiryCountsAsCancelled() {
+  void cancellingTimedOutTaskReportsItAsCancelled() {
     task.cancelAsTimedOut("too long");
     task.cancel();
     assertThat(task.isCancelled()).isTrue();

@@ -91,7 +91,7 @@ class LeaderClockOffsetTest {
   }
 
   @Test
-  void usesTheClockOffsetOfTheIngestingLeader() {
+  void tracksClockOffsetOfCurrentlyReplicatingLeader() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     assertThat(clock.leaderClockAheadMs()).isEqualTo(30_000);
     observeIngestingLeader("b", Duration.ofSeconds(-2));
@@ -100,7 +100,7 @@ class LeaderClockOffsetTest {
   }
 
   @Test
-  void ignoresTheClockOfALeaderThatIsNotIngestingYet() {
+  void ignoresClockOfNewLeaderStillRestoringSessions() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     clock.update(List.of(member("b", Role.LEADER, NodeState.WRITING, Duration.ofSeconds(7))), "me");
     assertThat(clock.leaderClockAheadMs()).isEqualTo(30_000);
@@ -123,7 +123,7 @@ class LeaderClockOffsetTest {
   }
 
   @Test
-  void adjustsOffsetToFormerLeaderWhenLocalClockJumps() {
+  void localClockJumpAdjustsOffsetEvenWithoutLeader() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     advanceClocks(Duration.ofHours(1));
     // The former leader returns as a follower, with its clock corrected.
@@ -149,7 +149,7 @@ class LeaderClockOffsetTest {
    * so no single offset fits both.
    */
   @Test
-  void clockOffsetIsZeroAfterLeaderClockJumps() {
+  void appliesNoOffsetToLeaderWhoseClockJumped() {
     observeIngestingLeader("a", Duration.ZERO);
     advanceClocks(Duration.ofSeconds(1));
     observeIngestingLeader("a", Duration.ofHours(1));

@@ -29,7 +29,7 @@ class LocalTimeTableViewTest {
     HostClock clock = new HostClock(() -> NOW_MS + ownErrorMs, () -> 0);
     clock.setPeerClocks(List.of(NOW_MS + leadersErrorMs, NOW_MS, NOW_MS, NOW_MS));
     return new LocalTimeTableView(TABLE, () -> leadersErrorMs - ownErrorMs, clock)
-        .dropWatermarkMs(scope);
+        .clearedOrPurgedAtMs(scope);
   }
 
   @Test

@@ -31,7 +31,7 @@ class FollowerTrafficDetectorTest {
   }
 
   @Test
-  void warnsAfterSessionChangesInConsecutiveWindows() {
+  void warnsWhenFollowersPoundShowsSustainedTraffic() {
     simulateWindow(true);
     simulateWindow(true);
     simulateWindow(true);
@@ -53,7 +53,7 @@ class FollowerTrafficDetectorTest {
 
   /** Regression test: a long write requested by an operator was mistaken for client traffic. */
   @Test
-  void changesDuringASinkWriteDoNotCountAsTraffic() {
+  void daemonsOwnWritesToPoundDoNotCountAsClientTraffic() {
     pound.gate = new CountDownLatch(1);
     WriteOrder order =
         new WriteOrder(new SessionTable(), Set.of(), false, false, WriteOrder.Fence.NONE);

@@ -123,7 +123,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void clearingWriteFailureWarningKeepsRetryPending() {
+  void failedWriteIsStillRetriedAfterItsWarningIsCleared() {
     feed.health().onWriteFailed(this, "no such file");
     assertThat(warnings()).containsExactly("sink-failed");
     feed.health().resetToIdleIfInState(SinkState.FAILED);
@@ -167,7 +167,7 @@ class LocalFeedTest {
   /** Regression test: a follower's write that timed out was retried forever without a warning. */
   @ParameterizedTest
   @EnumSource
-  void timedOutWriteFailsRegardlessOfWritePurpose(FeedWriter.WriteTrigger purpose) {
+  void writeToPoundFailsOnTimeoutWhateverTriggeredIt(FeedWriter.WriteTrigger purpose) {
     LocalFeed shortTimeoutFeed =
         new LocalFeed(
             F1, pound, null, new NodeLoop("timer"), Duration.ofMillis(20), new FeedCounters());
@@ -213,7 +213,7 @@ class LocalFeedTest {
    * logged.
    */
   @Test
-  void unexpectedExceptionIsLoggedOncePerFeed() {
+  void unexpectedExceptionIsLoggedOnceForEachFarm() {
     Logger log = (Logger) LoggerFactory.getLogger(LocalFeed.class);
     ListAppender<ILoggingEvent> appender = new ListAppender<>();
     appender.start();

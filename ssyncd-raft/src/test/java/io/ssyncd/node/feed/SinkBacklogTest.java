@@ -24,7 +24,7 @@ class SinkBacklogTest {
   }
 
   @Test
-  void backlogOfAnUnwrittenSinkContainsAllRecords() {
+  void backlogContainsAllRecordsBeforeFirstWrite() {
     assertThat(readinessAt(0).backlog()).isEqualTo(TOTAL);
     assertThat(readinessAt(0).estimate()).isEqualTo(Duration.ofSeconds(10));
     assertThat(backlog.readiness(0, OptionalLong.empty(), 0)).isEqualTo(Readiness.READY);
@@ -39,7 +39,7 @@ class SinkBacklogTest {
   }
 
   @Test
-  void sinkThatLosesItsContentsDuringAWriteNeedsAnotherWrite() {
+  void needsAnotherWriteIfProxyLosesSessionsDuringWrite() {
     SinkBacklog.CountersAtWriteStart write = backlog.onWriteStarted(0);
     backlog.markAllRecordsUnwritten();
     backlog.onWriteSucceeded(write, 0, 0);
@@ -85,7 +85,7 @@ class SinkBacklogTest {
   }
 
   @Test
-  void oneStalledWriteDoesNotChangeTheEstimate() {
+  void oneStalledWriteDoesNotChangeEstimatedWriteTime() {
     write(600, 2 * SECOND);
 
     assertThat(backlog.estimateWriteTime(1_000)).isEqualTo(Duration.ofMillis(200));
@@ -96,7 +96,7 @@ class SinkBacklogTest {
    * correct the estimate.
    */
   @Test
-  void smallWritesLowerAnEstimateThatIsTooHigh() {
+  void smallWritesCorrectOverestimatedWriteTime() {
     write(5_000, 10 * SECOND);
     assertThat(backlog.estimateWriteTime(1_000)).isEqualTo(Duration.ofSeconds(2));
 

@@ -98,7 +98,7 @@ class HistoryScanTest {
   }
 
   @Test
-  void historyOmitsStaleBatchAtStartOfCompactedLog() {
+  void historyOmitsFormerLeadersBatchAfterLogCompaction() {
     scan.restartScanAtIndex(100);
     sequence = 5;
     processBatch(101, 50, put(1, 10));
@@ -109,7 +109,7 @@ class HistoryScanTest {
   }
 
   @Test
-  void listsClearsAndRestoresButOmitsNoOpChanges() {
+  void historyListsClearAndRestoreCommandsButOmitsNoOps() {
     openEpoch(1);
     processBatch(2, 1, new Mutation.Delete(KEY));
     processBatch(3, 1, put(1, 10));

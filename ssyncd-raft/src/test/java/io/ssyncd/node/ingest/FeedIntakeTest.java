@@ -36,7 +36,7 @@ class FeedIntakeTest {
   }
 
   @Test
-  void fullIntakeDropsNewKeysButUpdatesQueuedOnes() {
+  void fullQueueDropsNewSessionsButUpdatesQueuedOnes() {
     FeedIntake intake = intake(F1, 8);
     for (int i = 0; i < 8; i++) {
       assertThat(intake.offer(put("k" + i, 1))).isTrue();
@@ -55,7 +55,7 @@ class FeedIntakeTest {
   }
 
   @Test
-  void largeEntriesAreLimitedByTotalBytes() {
+  void queueRejectsLargeXtRecentEntriesAtItsByteLimit() {
     FeedIntake intake = intake(Feed.RECENT, FeedIntake.MAX_KEYS);
     int taken = 0;
     while (taken < 10_000 && intake.offer(entry(taken, RecentEntry.MAX_STAMPS))) {
@@ -67,7 +67,7 @@ class FeedIntakeTest {
   }
 
   @Test
-  void reportsNoCapacityWhileLargeEntriesFillTheIntake() {
+  void overflowedQueueDelaysResyncUntilEnoughBytesAreFree() {
     FeedIntake intake = intake(Feed.RECENT, FeedIntake.MAX_KEYS);
     int taken = 0;
     while (taken < 10_000 && intake.offer(entry(taken, RecentEntry.MAX_STAMPS))) {
@@ -84,7 +84,7 @@ class FeedIntakeTest {
   }
 
   @Test
-  void queuedEntriesThatGrowAreLimitedByTotalBytes() {
+  void byteLimitAlsoAppliesWhenQueuedEntriesGrow() {
     FeedIntake intake = intake(Feed.RECENT, FeedIntake.MAX_KEYS);
     for (int i = 0; i < 10_000; i++) {
       assertThat(intake.offer(entry(i, 1))).isTrue();
@@ -108,12 +108,12 @@ class FeedIntakeTest {
   }
 
   @Test
-  void closedIntakeSilentlyDiscardsChanges() {
+  void closedQueueSilentlyDiscardsChanges() {
     FeedIntake intake = intake(F1, 8);
     intake.offer(put("k", 1));
     intake.close();
     assertThat(intake.offer(put("late", 1))).isTrue();
-    assertThat(counters.changesAfterTermEndCount()).isEqualTo(1);
+    assertThat(counters.changesReceivedAfterTermEnded()).isEqualTo(1);
     assertThat(drainOneBatch(intake)).isFalse();
     assertThat(intake.isEmpty()).isTrue();
   }

@@ -111,7 +111,7 @@ class ClusterMemberViewTest {
   }
 
   @Test
-  void memberNeverRanksItselfAsItsOwnBetterSuccessor() {
+  void memberNeverRanksAsBetterPreparedThanItself() {
     ClusterMemberView members =
         new ClusterMemberView(cluster.logs.get("a"), "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
     SuccessorSelector successors = new SuccessorSelector(members, "a", true, any -> 0);

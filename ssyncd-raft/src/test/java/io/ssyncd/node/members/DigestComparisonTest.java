@@ -71,7 +71,7 @@ class DigestComparisonTest {
   }
 
   @Test
-  void unreportedFarmCountsAsEmptyOnlyIfReportIsComplete() {
+  void farmWithoutDigestCountsAsEmptyUnlessListWasTruncated() {
     TreeMap<Scope, Marked> one = new TreeMap<>();
     one.put(Scope.farm("f1"), new Marked(3, B));
     DigestReport report =

@@ -49,7 +49,7 @@ class MemberStatusCodecTest {
   }
 
   @Test
-  void omitsScopesThatDoNotFitAndMarksTheListIncomplete() {
+  void truncatesAndFlagsTableDigestsThatExceedMessageSize() {
     TreeMap<Scope, MarkedScopes.Marked> scopes = new TreeMap<>();
     for (int i = 0; i < 1_000; i++) {
       scopes.put(Scope.table("T" + i), new MarkedScopes.Marked(i, "9f00000000000001"));
@@ -70,7 +70,7 @@ class MemberStatusCodecTest {
             new TreeMap<>());
     MemberStatusMessage.StateDigest read =
         MemberStatusCodec.decode(MemberStatusCodec.encode(many)).stateDigest();
-    assertThat(read.scopesComplete()).isFalse();
+    assertThat(read.listsAllScopes()).isFalse();
     assertThat(read.index()).isEqualTo(7);
     assertThat(read.digest()).isEqualTo("00000000000000ff");
     assertThat(read.scopes()).hasSizeBetween(50, 200);
@@ -84,7 +84,7 @@ class MemberStatusCodecTest {
   }
 
   @Test
-  void farmsThatDoNotFitAreLeftOut() {
+  void omitsFarmConfigurationsThatExceedMessageSize() {
     byte[] bytes = MemberStatusCodec.encode(statusMessage(1_000));
     assertThat(bytes.length).isLessThanOrEqualTo(ReplicatedLog.MAX_NOTICE_BYTES);
     assertThat(MemberStatusCodec.decode(bytes).configurations().size()).isBetween(50, 200);

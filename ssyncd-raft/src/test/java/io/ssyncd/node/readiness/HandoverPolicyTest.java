@@ -33,7 +33,7 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void changeOfBacklogSizeDoesNotRestartHandoverHoldDown() {
+  void shrinkingBacklogDoesNotPostponeHandover() {
     HandoverPolicy policy = policy(true);
     policy.recordOwnReadinessAndRole(member(FILLING, READY), true, 0);
     assertThat(policy.wouldEventuallyHandOverTo(GOOD)).isTrue();
@@ -54,7 +54,7 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void keepsLeadershipForABacklogThatIsAlmostWritten() {
+  void leaderDoesNotHandOverIfRestoreIsAlmostFinished() {
     Readiness almost = Readiness.catchingUp("filling", 100, Duration.ofMillis(20));
 
     assertThat(leaderWith(member(almost, READY), true).shouldHandOverNowTo(GOOD)).isFalse();

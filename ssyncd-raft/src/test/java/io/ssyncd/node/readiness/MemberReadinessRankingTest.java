@@ -64,7 +64,7 @@ class MemberReadinessRankingTest {
   }
 
   @Test
-  void membersWithDifferentOutagesDoNotOutrankEachOther() {
+  void neitherMemberRanksHigherIfEachHasADifferentOutage() {
     MemberReadiness noFarm = member(DEAD, Readiness.READY);
     MemberReadiness noMaps = member(Readiness.READY, DEAD);
 

@@ -36,14 +36,14 @@ class FormerLeaderVipRetentionTest {
   }
 
   @Test
-  void formerLeaderReleasesVipShortlyAfterPromotionDeadline() {
+  void formerLeaderReleasesVipIfSuccessorIsNotReadyInTime() {
     assertThat(keepsVip(VipLocation.HERE, false, 0)).isTrue();
     assertThat(keepsVip(VipLocation.HERE, false, 11_000)).isTrue();
     assertThat(keepsVip(VipLocation.HERE, false, 11_500)).isFalse();
   }
 
   @Test
-  void releasesVipWhenSuccessorIsReadyIfVipHolderIsUnknown() {
+  void releasesVipOnceSuccessorIsReadyWhenVipLocationIsUnknown() {
     assertThat(keepsVip(VipLocation.UNKNOWN, false, 0)).isTrue();
     assertThat(keepsVip(VipLocation.UNKNOWN, true, 1)).isFalse();
   }

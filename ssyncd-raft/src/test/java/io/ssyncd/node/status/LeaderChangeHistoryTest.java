@@ -37,7 +37,7 @@ class LeaderChangeHistoryTest {
   }
 
   @Test
-  void promotionTimeOfTheFirstObservedLeaderIsUnknown() {
+  void recordsNoFailoverDurationForFirstObservedLeader() {
     observe("a", 1, NodeState.INGESTING);
     observe("a", 1, NodeState.INGESTING);
 
@@ -47,7 +47,7 @@ class LeaderChangeHistoryTest {
   }
 
   @Test
-  void ignoresTheLeadersStateFromItsPreviousTerm() {
+  void ignoresReelectedLeadersStatusFromPreviousTerm() {
     observe("a", 1, NodeState.INGESTING);
     observe("a", 2, NodeState.INGESTING);
     assertThat(changes.newestFirst().get(0).ingestingMs()).isNull();

@@ -59,7 +59,7 @@ class TrackPolicyTest {
       view(NodeState.FOLLOWER, false, 0, false);
 
   @Test
-  void leaderIsReadyAfterRestoringRecordsAndDegradedIfDeadlinePassesFirst() {
+  void leaderGetsFullVrrpPriorityOnlyAfterRestoringSessions() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus leading = log(Role.LEADER, "a", true);
     assertThat(value(policy, view(NodeState.WRITING, true, 0, false), leading, SECOND))
@@ -78,7 +78,7 @@ class TrackPolicyTest {
   }
 
   @Test
-  void formerLeaderStaysDegradedAfterLosingTheQuorum() {
+  void leaderThatLosesQuorumKeepsReducedVrrpPriority() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     assertThat(
             value(
@@ -171,7 +171,7 @@ class TrackPolicyTest {
   }
 
   @Test
-  void lessReadyFollowersGetLowerTrackValuesInPriorityMode() {
+  void lessReadyFollowersGetLowerVrrpPriority() {
     NodeConfig.Gate priority = NodeConfig.Gate.PRIORITY;
     assertThat(trackValueWithProblem(priority, 0, ReadinessRank.BEST, false, SECOND)).isZero();
     assertThat(trackValueWithProblem(priority, 0, ReadinessRank.BEHIND, false, SECOND))

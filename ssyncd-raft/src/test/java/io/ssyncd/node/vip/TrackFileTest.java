@@ -38,7 +38,7 @@ class TrackFileTest {
   }
 
   @Test
-  void trackValueRisesWhenThePromotionCompletes() throws Exception {
+  void newLeaderRaisesVrrpPriorityAfterRestoringSessions() throws Exception {
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
       CountDownLatch gate = new CountDownLatch(1);
       cluster.hosts.get("a").prepare(TestCluster.F1).gate = gate;

@@ -38,10 +38,10 @@ class VipBlockerDetectorTest {
     assertThat(reason(TrackFile.READY, STATE_DELAY)).isEqualTo(VipBlockerDetector.FAULT);
     assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ofHours(1)))
         .isEqualTo(VipBlockerDetector.FAULT);
-    assertThat(refusal.isKeepalivedInExternalFault()).isTrue();
+    assertThat(refusal.isKeepalivedInFaultNotCausedBySsyncd()).isTrue();
     reportState(VrrpState.BACKUP, 53);
     assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ZERO)).isNull();
-    assertThat(refusal.isKeepalivedInExternalFault()).isFalse();
+    assertThat(refusal.isKeepalivedInFaultNotCausedBySsyncd()).isFalse();
   }
 
   @Test

@@ -37,7 +37,7 @@ class VipTest {
   }
 
   @Test
-  void leaderWithoutTheVipStaysVerifiedAndReady() {
+  void leaderWithoutVipRestoresSessionsButDoesNotReplicate() {
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));

@@ -64,7 +64,7 @@ class WarningCatalogueTest {
           .isNotBlank()
           .hasSizeLessThan(76);
       assertThat(entry.title()).as(entry.code()).isNotBlank().doesNotEndWith(".");
-      assertThat(List.of(entry.meaning(), entry.remedyForManual()))
+      assertThat(List.of(entry.meaning(), entry.remedyTextForDocumentation()))
           .as(entry.code())
           .allSatisfy(text -> assertThat(text).endsWith(".").doesNotContain("|", "\n"));
       assertThat(entry.fields()).doesNotContain(WarningField.MEMBER, WarningField.SUBJECT);

@@ -29,7 +29,7 @@ class WarningGroupsTest {
   }
 
   @Test
-  void writeFailureIsGroupedOnlyWithCauseForSameFarm() {
+  void groupsWriteFailureWithUnreachablePoundOfSameFarmOnly() {
     assertThat(
             groups(
                 "promotion-late lb1 cluster",

@@ -36,9 +36,9 @@ final class NftBackendSets {
    *
    * @param tally receives a note if the set is unusable
    */
-  Predicate<Bytes> backendFilter(MapShape map, NftMaps maps, ScopeReport.Tally tally)
+  Predicate<Bytes> readValidBackendFilter(MapShape map, NftMaps maps, ScopeReport.Tally tally)
       throws IOException {
-    String name = setNameFor(map.name());
+    String name = backendSetNameForMap(map.name());
     if (name == null) {
       return ALL;
     }
@@ -63,8 +63,8 @@ final class NftBackendSets {
    * Returns the name of the nftables set that lists the map's valid backends, if that set exists
    * and is empty.
    */
-  Optional<String> findBackendSetNameIfEmpty(MapShape map, NftMaps maps) throws IOException {
-    String name = setNameFor(map.name());
+  Optional<String> findNameOfEmptyBackendSet(MapShape map, NftMaps maps) throws IOException {
+    String name = backendSetNameForMap(map.name());
     Optional<MapShape> set = name == null ? Optional.empty() : maps.find(name);
     if (set.isEmpty() || findIncompatibility(set.get(), map).isPresent()) {
       return Optional.empty();
@@ -88,7 +88,7 @@ final class NftBackendSets {
    * Returns the backend set of the longest, and thus most specific, glob that matches the map.
    * Returns null if none matches.
    */
-  private @Nullable String setNameFor(String map) {
+  private @Nullable String backendSetNameForMap(String map) {
     return sets.entrySet().stream()
         .filter(each -> new MapGlobs(List.of(each.getKey())).match(map))
         .max(Comparator.comparingInt(each -> each.getKey().length()))

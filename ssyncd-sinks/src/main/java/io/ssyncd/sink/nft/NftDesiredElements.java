@@ -154,13 +154,13 @@ final class NftDesiredElements {
    * Returns whether a local element was deleted from the replicated state after its last packet on
    * this host.
    */
-  boolean wasDeletedAfterLastUse(Element localElement, long nowMs) {
+  boolean wasDeletedInClusterAfterLastLocalUse(Element localElement, long nowMs) {
     NftEntry entry = NftEntry.of(map, localElement, nowMs);
     long atMs = deletedFromClusterAtMs(entry);
     if (recent.isPresent() && RecentToNftConverter.isAddressToMarkMap(map)) {
       atMs =
           Math.max(
-              atMs, recent.get().recentEntryDeletedAtMs(entry, cluster).orElse(Long.MIN_VALUE));
+              atMs, recent.get().deletionTimeOfMatchingXtRecentEntryMs(entry, cluster).orElse(Long.MIN_VALUE));
     }
     return entry.usedMs() < atMs;
   }

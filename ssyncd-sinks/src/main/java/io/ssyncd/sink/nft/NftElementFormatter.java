@@ -13,10 +13,10 @@ final class NftElementFormatter {
   private NftElementFormatter() {}
 
   /** Formats an element's value and remaining lifetime, such as {@code -> 0x200, 97 s left}. */
-  static String formatValue(FieldTypes type, Bytes data, long endMs, long nowMs) {
+  static String formatValue(FieldTypes type, Bytes data, long expiresAtMs, long nowMs) {
     String to = type.equals(FieldTypes.NONE) ? "" : "-> " + type.text(data) + ", ";
-    long seconds = Math.abs(endMs - nowMs) / 1_000;
-    return to + (endMs > nowMs ? seconds + " s left" : "expired " + seconds + " s ago");
+    long seconds = Math.abs(expiresAtMs - nowMs) / 1_000;
+    return to + (expiresAtMs > nowMs ? seconds + " s left" : "expired " + seconds + " s ago");
   }
 
   /**

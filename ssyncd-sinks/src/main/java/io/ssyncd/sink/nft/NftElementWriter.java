@@ -155,7 +155,7 @@ final class NftElementWriter {
     if (refusals.isEmpty()) {
       refusedInARow = 0;
       written.addAll(batch);
-      correctLateExpiries(batch, millisSince(began));
+      rewriteElementsThatWouldExpireTooLate(batch, millisSince(began));
     } else if (attemptNumber == MAX_ATTEMPTS) {
       batch.forEach(
           each ->
@@ -180,9 +180,9 @@ final class NftElementWriter {
    * <p>An element that expires even later than the write's duration explains was refreshed by a
    * packet, and is left unchanged.
    */
-  private void correctLateExpiries(List<Element> sent, long tookMs)
+  private void rewriteElementsThatWouldExpireTooLate(List<Element> sent, long writeDurationMs)
       throws IOException, InterruptedException, FencedException {
-    long lateMs = tookMs;
+    long lateMs = writeDurationMs;
     for (int tries = 1; lateMs > SLOW_MS && tries < MAX_ATTEMPTS; tries++) {
       refreshFromKernel(sent.stream().map(Element::key).toList());
       long most = lateMs + SLOW_MS;

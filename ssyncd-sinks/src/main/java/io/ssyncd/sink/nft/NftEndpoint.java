@@ -87,7 +87,7 @@ public final class NftEndpoint implements Endpoint {
 
   @Override
   public Map<String, Boolean> optionalHostFeatures() {
-    return check.presenceOfOptionalRules();
+    return check.whichNatAndMapRulesExist();
   }
 
   @Override
@@ -131,7 +131,7 @@ public final class NftEndpoint implements Endpoint {
 
   @Override
   public boolean takesIn(Scope other) {
-    return sink.isConvertedToLocalMapElements(other);
+    return sink.isXtRecentTableWrittenToNftMap(other);
   }
 
   @Override

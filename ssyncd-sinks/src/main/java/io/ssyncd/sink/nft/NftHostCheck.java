@@ -40,13 +40,13 @@ record NftHostCheck(NftConfig config, MapsOpener opener, IpForwardingSettings fo
         }
       }
       for (String table : tablesOfSelectedMaps(names)) {
-        TableRules rules = kernel.rules(table).orElse(null);
+        TableRules rules = kernel.summarizeActiveRules(table).orElse(null);
         if (rules != null
-            && forwarding.isNeededButDisabled(rules, IpForwardingSettings.IpVersion.IPV4)) {
+            && forwarding.isForwardingNeededButDisabled(rules, IpForwardingSettings.IpVersion.IPV4)) {
           all.add(forwardingOffWarning(table, "IPv4", "net.ipv4.ip_forward"));
         }
         if (rules != null
-            && forwarding.isNeededButDisabled(rules, IpForwardingSettings.IpVersion.IPV6)) {
+            && forwarding.isForwardingNeededButDisabled(rules, IpForwardingSettings.IpVersion.IPV6)) {
           all.add(forwardingOffWarning(table, "IPv6", "net.ipv6.conf.all.forwarding"));
         }
       }

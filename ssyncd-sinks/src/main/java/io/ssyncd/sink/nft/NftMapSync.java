@@ -98,7 +98,7 @@ final class NftMapSync {
     dropped.removeIf(
         key -> {
           Element current = existing.get(key);
-          return current == null || !shouldRemoveAfterClusterDeletion(current);
+          return current == null || !shouldRemoveBecauseDeletedInCluster(current);
         });
     tally.removed(writer.remove(dropped));
     writer.put(writes, !order.routine() || order.mayTargetBeServingClients());
@@ -122,7 +122,7 @@ final class NftMapSync {
    * Updates the sample that is used to detect lost elements: adds the replicated elements that are
    * now in the map, and drops the deleted ones.
    */
-  void updateSample(WrittenNftElementSample sample) {
+  void updateSampleUsedToDetectLostElements(WrittenNftElementSample sample) {
     sample.recordWrite(
         existing.values().stream().filter(each -> wanted.containsKey(each.key())), dropped);
   }
@@ -221,7 +221,7 @@ final class NftMapSync {
       if (current.endMs() == 0 || wanted.containsKey(current.key())) {
         continue;
       }
-      if (shouldRemoveAfterClusterDeletion(current)) {
+      if (shouldRemoveBecauseDeletedInCluster(current)) {
         dropped.add(current.key());
         recordDryRunAction(
             "remove",
@@ -247,9 +247,9 @@ final class NftMapSync {
    * <p>Always returns false if this host replicates its own map to the cluster and found the
    * element in its last scan. The local map then takes precedence over the replicated state.
    */
-  private boolean shouldRemoveAfterClusterDeletion(Element current) {
+  private boolean shouldRemoveBecauseDeletedInCluster(Element current) {
     return !seenByPoller.test(current.key())
-        && wanted.wasDeletedAfterLastUse(current, System.currentTimeMillis());
+        && wanted.wasDeletedInClusterAfterLastLocalUse(current, System.currentTimeMillis());
   }
 
   private void recordDryRunAction(String action, Supplier<String> element) {

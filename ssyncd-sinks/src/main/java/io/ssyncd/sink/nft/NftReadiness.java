@@ -99,7 +99,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     }
     unreadable = false;
     Set<String> mapsWithRecords = scopes.mapsWithRecords(table);
-    Set<String> unmigrated = findTablesWhoseFarmStillUsesIptables();
+    Set<String> unmigrated = findNftTablesOfFarmsStillOnIptables();
     Readiness result = Readiness.READY;
     Set<String> expected = new TreeSet<>(mapsWithRecords);
     expected.addAll(config.maps().findGlobsMatchingNoMap(selected.keySet()));
@@ -120,7 +120,7 @@ final class NftReadiness implements ReadinessPoller.Check {
       result = result.worseOf(found);
     }
     for (Scope scope : table.counts().keySet()) {
-      if (scope.kind() == Kind.NFT && !scopes.isSelected(scope.name())) {
+      if (scope.kind() == Kind.NFT && !scopes.isMapSelectedInConfig(scope.name())) {
         result =
             result.worseOf(
                 Readiness.notReady("nft.maps does not include the replicated map " + scope.name())
@@ -182,7 +182,7 @@ final class NftReadiness implements ReadinessPoller.Check {
           ? Readiness.READY
           : Readiness.unavailable("no active rule uses the map " + map.name());
     }
-    if (!activeRules.dnat4() && !activeRules.dnat6()) {
+    if (!activeRules.hasIpv4DnatRule() && !activeRules.hasIpv6DnatRule()) {
       // The table has no DNAT rule. That is normal for a farm that uses direct server return or
       // routes by firewall mark, but an empty nat chain indicates that rules are missing.
       return activeRules.emptyDnatChains().isEmpty()
@@ -194,7 +194,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     List<FieldType> key = map.key().fields();
     boolean ipv6 =
         key.contains(FieldType.IPV6_ADDR)
-            || (!key.contains(FieldType.IPV4_ADDR) && !activeRules.dnat4());
+            || (!key.contains(FieldType.IPV4_ADDR) && !activeRules.hasIpv4DnatRule());
     // Decide whether this map's IP version is in use, and therefore needs IP forwarding. Hosts
     // often load rules for both IPv4 and IPv6, but serve only one version. The version is in use if
     // the map has replicated records. If no map of the nftables table has records yet, assume that
@@ -202,9 +202,9 @@ final class NftReadiness implements ReadinessPoller.Check {
     boolean inUse =
         mapsWithRecords.contains(map.name())
             || (mapsWithRecords.stream().noneMatch(other -> tableNameOfMap(other).equals(table))
-                && !(ipv6 && activeRules.dnat4()));
+                && !(ipv6 && activeRules.hasIpv4DnatRule()));
     if (inUse
-        && forwarding.isNeededButDisabled(
+        && forwarding.isForwardingNeededButDisabled(
             activeRules,
             ipv6 ? IpForwardingSettings.IpVersion.IPV6 : IpForwardingSettings.IpVersion.IPV4)) {
       return Readiness.unavailable(
@@ -218,7 +218,7 @@ final class NftReadiness implements ReadinessPoller.Check {
    * Returns the nftables tables of the farms that are being migrated from iptables ({@code
    * nft.from-recent}) and still have their iptables rules on this host.
    */
-  private Set<String> findTablesWhoseFarmStillUsesIptables() throws IOException {
+  private Set<String> findNftTablesOfFarmsStillOnIptables() throws IOException {
     if (config.fromRecent().isEmpty()) {
       return Set.of();
     }
@@ -243,32 +243,32 @@ final class NftReadiness implements ReadinessPoller.Check {
     rules.clear();
     emptyBackendSets.clear();
     for (MapShape map : maps.all()) {
-      if (scopes.isSelected(map.name())) {
+      if (scopes.isMapSelectedInConfig(map.name())) {
         selected.put(map.name(), map);
         String table = tableNameOfMap(map.name());
         if (!rules.containsKey(table)) {
-          rules.put(table, maps.rules(table));
+          rules.put(table, maps.summarizeActiveRules(table));
         }
         backends
-            .findBackendSetNameIfEmpty(map, maps)
+            .findNameOfEmptyBackendSet(map, maps)
             .ifPresent(set -> emptyBackendSets.put(map.name(), set));
       }
     }
     generation = current;
-    optionalParts = detectOptionalRules();
+    optionalParts = detectWhichNatAndMapRulesExist();
   }
 
-  private Map<String, Boolean> detectOptionalRules() {
+  private Map<String, Boolean> detectWhichNatAndMapRulesExist() {
     Map<String, Boolean> parts = new HashMap<>();
     for (String map : selected.keySet()) {
       String table = tableNameOfMap(map);
       TableRules active = rules.getOrDefault(table, Optional.empty()).orElse(null);
       if (active != null) {
         parts.put("an active rule that uses the map " + map, usesMap(active, map));
-        parts.put("an IPv4 dnat rule in the table " + table, active.dnat4());
-        parts.put("an IPv6 dnat rule in the table " + table, active.dnat6());
-        if (active.dnat4() || active.dnat6()) {
-          parts.put("a masquerade or snat rule in the table " + table, active.snat());
+        parts.put("an IPv4 dnat rule in the table " + table, active.hasIpv4DnatRule());
+        parts.put("an IPv6 dnat rule in the table " + table, active.hasIpv6DnatRule());
+        if (active.hasIpv4DnatRule() || active.hasIpv6DnatRule()) {
+          parts.put("a masquerade or snat rule in the table " + table, active.hasSnatRule());
         }
       }
     }
@@ -281,7 +281,7 @@ final class NftReadiness implements ReadinessPoller.Check {
    * farm may use direct server return, route responses through the balancer, or serve only one IP
    * version. May be called from any thread.
    */
-  Map<String, Boolean> presenceOfOptionalRules() {
+  Map<String, Boolean> whichNatAndMapRulesExist() {
     return optionalParts;
   }
 

@@ -46,13 +46,13 @@ final class NftRecordRouter {
         .filter(each -> !each.getKey().equals(map))
         .filter(
             each ->
-                findXtRecentConverterForMap(map).filter(each.getValue()::hasSameTables).isPresent())
+                findXtRecentConverterForMap(map).filter(each.getValue()::hasSameTableNamePattern).isPresent())
         .map(Map.Entry::getKey)
         .toList();
   }
 
   /** Returns whether {@code nft.maps} includes the map. */
-  boolean isSelected(String map) {
+  boolean isMapSelectedInConfig(String map) {
     return config.maps().match(map);
   }
 
@@ -62,7 +62,7 @@ final class NftRecordRouter {
       return Set.of(scope);
     }
     return recent.entrySet().stream()
-        .filter(each -> each.getValue().includesTable(scope))
+        .filter(each -> each.getValue().matchesXtRecentTablePattern(scope))
         .map(each -> new Scope(Kind.NFT, each.getKey()))
         .collect(Collectors.toSet());
   }
@@ -76,7 +76,7 @@ final class NftRecordRouter {
     cluster.counts().keySet().forEach(scope -> maps.addAll(targetMaps(scope)));
     return maps.stream()
         .map(Scope::name)
-        .filter(this::isSelected)
+        .filter(this::isMapSelectedInConfig)
         .collect(Collectors.toCollection(TreeSet::new));
   }
 

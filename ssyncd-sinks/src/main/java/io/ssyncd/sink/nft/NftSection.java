@@ -60,7 +60,7 @@ public final class NftSection {
             nft.integer("refresh-percent", 10, 1, 50),
             nft.word("conntrack", ConntrackMode.AUTO, ConntrackMode.class) == ConntrackMode.AUTO,
             readBackendSets(nft.section("backends")),
-            readXtRecentTablesByMap(nft.section("from-recent"), maps)),
+            readXtRecentToNftMigrationSettings(nft.section("from-recent"), maps)),
         warningsForDuplicateGlobs(globs));
   }
 
@@ -109,17 +109,17 @@ public final class NftSection {
     return sets;
   }
 
-  private static Map<String, RecentTables> readXtRecentTablesByMap(
-      KindSettings fromRecent, MapGlobs maps) {
+  private static Map<String, RecentTables> readXtRecentToNftMigrationSettings(
+      KindSettings fromRecentSection, MapGlobs maps) {
     Map<String, RecentTables> all = new LinkedHashMap<>();
-    for (String map : fromRecent.names()) {
-      validateName(fromRecent, map, map, "a map");
+    for (String map : fromRecentSection.names()) {
+      validateName(fromRecentSection, map, map, "a map");
       if (isGlob(map)) {
-        fromRecent.wrong(map, "must name one map, not a glob");
+        fromRecentSection.wrong(map, "must name one map, not a glob");
       } else if (!maps.match(map)) {
-        fromRecent.wrong(map, "names a map that is not in nft.maps; add the map to nft.maps");
+        fromRecentSection.wrong(map, "names a map that is not in nft.maps; add the map to nft.maps");
       }
-      KindSettings mapSection = fromRecent.section(map);
+      KindSettings mapSection = fromRecentSection.section(map);
       String tables = mapSection.required("tables");
       if (!RECENT.matcher(tables).matches()) {
         mapSection.wrong(

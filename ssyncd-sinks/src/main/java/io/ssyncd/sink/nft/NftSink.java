@@ -142,7 +142,7 @@ public final class NftSink implements SessionSink {
     }
     Map<Scope, List<SessionRecord>> byMap =
         records.stream()
-            .filter(record -> scopes.isSelected(record.key().scopeName()))
+            .filter(record -> scopes.isMapSelectedInConfig(record.key().scopeName()))
             .collect(Collectors.groupingBy(record -> record.key().scope()));
     for (Map.Entry<Scope, List<SessionRecord>> each : byMap.entrySet()) {
       int unused =
@@ -165,7 +165,7 @@ public final class NftSink implements SessionSink {
     NftDesiredElements wanted =
         new NftDesiredElements(map, order.table(), only, Optional.empty(), tally);
     return new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally)
-        .syncMapAndEstimateElementCount(backends.backendFilter(map, kernelMaps, tally));
+        .syncMapAndEstimateElementCount(backends.readValidBackendFilter(map, kernelMaps, tally));
   }
 
   /**
@@ -214,7 +214,7 @@ public final class NftSink implements SessionSink {
     if (order.scopes().isEmpty()) {
       scopes.mapsWithRecords(order.table()).forEach(name -> found.put(name, Optional.empty()));
       for (MapShape map : kernelMaps.all()) {
-        if (scopes.isSelected(map.name())) {
+        if (scopes.isMapSelectedInConfig(map.name())) {
           found.put(map.name(), Optional.of(map));
         }
       }
@@ -229,7 +229,7 @@ public final class NftSink implements SessionSink {
   private Optional<ScopeReport> writeOneMap(
       WriteOrder order, NftMaps kernelMaps, String mapName, Optional<MapShape> mapDeclaration)
       throws IOException, InterruptedException, FencedException {
-    if (mapDeclaration.isEmpty() || !scopes.isSelected(mapName)) {
+    if (mapDeclaration.isEmpty() || !scopes.isMapSelectedInConfig(mapName)) {
       return Optional.of(reportMissingMap(order, mapName));
     }
     MapShape map = mapDeclaration.get();
@@ -262,18 +262,18 @@ public final class NftSink implements SessionSink {
                 written.lastWrittenRecords(map), recordsByKey);
     NftDesiredElements wanted = new NftDesiredElements(map, order.table(), changed, recent, tally);
     if (recent.isPresent()) {
-      reportOtherIpVersionClients(map, recent.get(), order, kernelMaps, tally);
+      reportClientsWithUnsupportedIpVersion(map, recent.get(), order, kernelMaps, tally);
     }
     NftMapSync write =
         new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally);
     long elements =
-        write.syncMapAndEstimateElementCount(backends.backendFilter(map, kernelMaps, tally));
+        write.syncMapAndEstimateElementCount(backends.readValidBackendFilter(map, kernelMaps, tally));
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
-      write.updateSample(written.sampleFor(map));
+      write.updateSampleUsedToDetectLostElements(written.sampleFor(map));
     }
-    warnAboutTypeAndSize(map, Math.max(elements, records.size()), report);
+    warnOfTypeMismatchOrNearlyFullMap(map, Math.max(elements, records.size()), report);
     return Optional.of(order.routine() ? report : logReport(report));
   }
 
@@ -281,7 +281,7 @@ public final class NftSink implements SessionSink {
    * Counts xt_recent clients as refused in the write report if no nftables map on this host accepts
    * their IP version. An example is an IPv6 client on a host that has only an IPv4 map.
    */
-  private void reportOtherIpVersionClients(
+  private void reportClientsWithUnsupportedIpVersion(
       MapShape map,
       RecentToNftConverter recent,
       WriteOrder order,
@@ -306,7 +306,7 @@ public final class NftSink implements SessionSink {
     }
   }
 
-  private void warnAboutTypeAndSize(MapShape map, long elements, ScopeReport report) {
+  private void warnOfTypeMismatchOrNearlyFullMap(MapShape map, long elementCount, ScopeReport report) {
     long differ = report.reasons().getOrDefault(Reason.TYPE_DIFFERS, 0L);
     if (differ > 0) {
       String example = report.examples().stream().findFirst().orElse("");
@@ -319,7 +319,7 @@ public final class NftSink implements SessionSink {
               + " and are not written. Example: "
               + Redaction.markPrivate(example));
     }
-    if (NftWarningChecker.isNearlyFull(map, elements)) {
+    if (NftWarningChecker.isNearlyFull(map, elementCount)) {
       warnings.warn(
           NftWarningChecker.FULL,
           map.name(),
@@ -338,7 +338,7 @@ public final class NftSink implements SessionSink {
   private ScopeReport reportMissingMap(WriteOrder order, String name) {
     int count = scopes.countRecords(name, order.table());
     String why =
-        scopes.isSelected(name)
+        scopes.isMapSelectedInConfig(name)
             ? "the nftables map " + name + " does not exist"
             : "nft.maps does not include the map " + name;
     warnings.warn(
@@ -373,7 +373,7 @@ public final class NftSink implements SessionSink {
    * Returns whether records of another kind, such as the entries of an xt_recent table, are written
    * into this host's maps.
    */
-  boolean isConvertedToLocalMapElements(Scope sourceScope) {
+  boolean isXtRecentTableWrittenToNftMap(Scope sourceScope) {
     return sourceScope.kind() != Kind.NFT && !scopes.targetMaps(sourceScope).isEmpty();
   }
 
@@ -381,15 +381,15 @@ public final class NftSink implements SessionSink {
    * Clears the given local maps, or all selected maps if the set is empty. This is the local part
    * of the {@code clear nft} command.
    */
-  SortedMap<Scope, Integer> clear(Set<Scope> wanted) throws IOException, InterruptedException {
+  SortedMap<Scope, Integer> clear(Set<Scope> scopesToClear) throws IOException, InterruptedException {
     return runEraseOperation(
         (in, eraser) -> {
           List<MapShape> all = new ArrayList<>(in.all());
           all.removeIf(
               map ->
-                  !scopes.isSelected(map.name())
+                  !scopes.isMapSelectedInConfig(map.name())
                       || map.objection().isPresent()
-                      || !wanted.isEmpty() && !wanted.contains(new Scope(Kind.NFT, map.name())));
+                      || !scopesToClear.isEmpty() && !scopesToClear.contains(new Scope(Kind.NFT, map.name())));
           return eraser.clear(all);
         });
   }
@@ -413,7 +413,7 @@ public final class NftSink implements SessionSink {
     try {
       return maps.runExclusively(
           in -> {
-            written.forgetSamples();
+            written.discardSamplesOfWrittenElements();
             return operation.apply(in, new NftMapEraser(in));
           });
     } catch (FencedException e) {

@@ -77,10 +77,10 @@ final class NftWarningChecker {
    * Returns a warning if maps with replicated elements do not exist on this host, so that operators
    * learn of it before a failover.
    *
-   * @param before the previous result, which is returned if the maps cannot be queried right now
+   * @param previousWarning the previous result, which is returned if the maps cannot be queried right now
    */
-  Optional<Warning> findMissingMaps(TableView replicatedState, Optional<Warning> before) {
-    return maps.tryQuery(in -> findMissingMaps(in, replicatedState), before);
+  Optional<Warning> findMissingMaps(TableView replicatedState, Optional<Warning> previousWarning) {
+    return maps.tryQuery(in -> findMissingMaps(in, replicatedState), previousWarning);
   }
 
   private Optional<Warning> findMissingMaps(NftMaps kernelMaps, TableView replicatedState)

@@ -48,7 +48,7 @@ final class RecentToNftConverter {
   }
 
   /** Returns whether the scope is an xt_recent table that matches the configured name pattern. */
-  boolean includesTable(Scope scope) {
+  boolean matchesXtRecentTablePattern(Scope scope) {
     return scope.kind() == Kind.RECENT && parseFirewallMarkFromTableName(scope.name()).isPresent();
   }
 
@@ -76,7 +76,7 @@ final class RecentToNftConverter {
   /** Returns the total number of replicated entries in the matching xt_recent tables. */
   int countEntries(TableView cluster) {
     return cluster.counts().entrySet().stream()
-        .filter(each -> includesTable(each.getKey()))
+        .filter(each -> matchesXtRecentTablePattern(each.getKey()))
         .mapToInt(Map.Entry::getValue)
         .sum();
   }
@@ -89,7 +89,7 @@ final class RecentToNftConverter {
     int length = map.key().bytes();
     Map<Bytes, NftEntry> latest = new HashMap<>();
     for (Scope scope : cluster.counts().keySet()) {
-      if (!includesTable(scope)) {
+      if (!matchesXtRecentTablePattern(scope)) {
         continue;
       }
       Bytes mark = markToBytes(parseFirewallMarkFromTableName(scope.name()).orElseThrow());
@@ -116,7 +116,7 @@ final class RecentToNftConverter {
     int length = map.key().bytes();
     return (int)
         cluster.counts().keySet().stream()
-            .filter(this::includesTable)
+            .filter(this::matchesXtRecentTablePattern)
             .flatMap(scope -> cluster.records(scope).stream())
             .filter(
                 record ->
@@ -125,7 +125,7 @@ final class RecentToNftConverter {
   }
 
   /** Returns whether both converters use the same table name pattern. */
-  boolean hasSameTables(RecentToNftConverter other) {
+  boolean hasSameTableNamePattern(RecentToNftConverter other) {
     return tables.tables().equals(other.tables.tables());
   }
 
@@ -133,7 +133,7 @@ final class RecentToNftConverter {
    * Finds the xt_recent entry from which the nftables element would be converted, and returns when
    * the cluster deleted that entry. Returns empty if no deletion is known.
    */
-  OptionalLong recentEntryDeletedAtMs(NftEntry element, TableView cluster) {
+  OptionalLong deletionTimeOfMatchingXtRecentEntryMs(NftEntry element, TableView cluster) {
     String mark = Integer.toHexString(ByteBuffer.wrap(element.data().toArray()).getInt());
     return cluster.droppedAtMs(new RecentKey(namePrefix + mark + nameSuffix, element.key()));
   }

@@ -86,8 +86,8 @@ final class SharedNftConnection implements AutoCloseable {
    * Closes the connection after any error other than a missing map, because its state is then
    * unknown.
    */
-  private void closeUnlessErrorIsMissingMap(IOException why) {
-    if (!(why instanceof NoSuchFileException)) {
+  private void closeUnlessErrorIsMissingMap(IOException error) {
+    if (!(error instanceof NoSuchFileException)) {
       closeConnection();
     }
   }

@@ -67,14 +67,14 @@ final class WrittenNftElementSample {
   }
 
   /**
-   * Looks up the next {@code limit} sampled elements in the kernel's map, and returns whether any
+   * Looks up the next {@code maxLookups} sampled elements in the kernel's map, and returns whether any
    * of them is missing.
    */
-  boolean detectMissingElement(NftMaps maps, MapShape map, int limit) throws IOException {
+  boolean detectMissingElement(NftMaps maps, MapShape map, int maxLookups) throws IOException {
     long soonMs = System.currentTimeMillis() + EXPIRY_MARGIN_MS;
     Map<Bytes, Long> next = new LinkedHashMap<>();
     Iterator<Map.Entry<Bytes, Long>> each = expiryByKey.entrySet().iterator();
-    for (; unverified > 0 && next.size() < limit && each.hasNext(); unverified--) {
+    for (; unverified > 0 && next.size() < maxLookups && each.hasNext(); unverified--) {
       Map.Entry<Bytes, Long> entry = each.next();
       if (entry.getValue() > soonMs) {
         next.put(entry.getKey(), entry.getValue());

@@ -124,7 +124,7 @@ final class WrittenNftMapTracker {
    * lost elements. Call this method when an operator deletes elements, so that they are not
    * reported as lost. The caller must hold the lock of {@link #maps}.
    */
-  void forgetSamples() {
+  void discardSamplesOfWrittenElements() {
     samples.clear();
   }
 

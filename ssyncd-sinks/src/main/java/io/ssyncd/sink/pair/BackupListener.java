@@ -144,9 +144,9 @@ public final class BackupListener implements AutoCloseable {
         connections.stream().mapToInt(LegacyBackupConnection::queuedChanges).max().orElse(0),
         config.maxWaiting(),
         counters.frameCount(),
-        counters.notSentByReason(),
+        counters.unsentChangeCountsByReason(),
         counters.disconnectsByReason(),
-        counters.hasSentListenerWithMultipleServices());
+        counters.hasSentSessionsOfMultiServiceListener());
   }
 
   /** Returns the current warnings about legacy backups. May be called from any thread. */
@@ -155,7 +155,7 @@ public final class BackupListener implements AutoCloseable {
     if (!problem.isEmpty()) {
       all.add(WarningCatalogue.OLD_BACKUPS_NOT_SERVED.createWarning(problem));
     }
-    long ids = counters.notSentByReason().getOrDefault("id-over-255", 0L);
+    long ids = counters.unsentChangeCountsByReason().getOrDefault("id-over-255", 0L);
     if (ids > 0 && !connections.isEmpty()) {
       all.add(
           WarningCatalogue.OLD_BACKUP_IDS.createWarning(
@@ -166,11 +166,11 @@ public final class BackupListener implements AutoCloseable {
     if (connections.stream().anyMatch(LegacyBackupConnection::hasUnmappableSessions)) {
       all.add(
           WarningCatalogue.OLD_BACKUP_PLACES.createWarning(
-              counters.notSentByReason().get(LegacyBackupFrameWriter.REASON_NO_LOCAL_BACKEND)
+              counters.unsentChangeCountsByReason().get(LegacyBackupFrameWriter.REASON_NO_LOCAL_BACKEND)
                   + " session changes were not sent to legacy backups, because this host's"
                   + " pound.cfg lacks their service or backend."));
     }
-    if (counters.hasSentListenerWithMultipleServices() && !connections.isEmpty()) {
+    if (counters.hasSentSessionsOfMultiServiceListener() && !connections.isEmpty()) {
       all.add(
           WarningCatalogue.OLD_BACKUP_SERVICES.createWarning(
               "A Pound listener has sessions in several services, but a legacy backup stores the"

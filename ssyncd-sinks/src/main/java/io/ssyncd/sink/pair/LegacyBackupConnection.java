@@ -66,10 +66,10 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
   /**
    * An applied log entry that is queued for sending.
    *
-   * @param weight the amount that the entry counts towards the queue limit: one plus its number of
+   * @param sizeInQueue the amount that the entry counts towards the queue limit: one plus its number of
    *     mutations
    */
-  private record QueuedLogEntry(Entry entry, int weight) {}
+  private record QueuedLogEntry(Entry entry, int sizeInQueue) {}
 
   LegacyBackupConnection(
       Socket socket,
@@ -194,13 +194,13 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
           new LegacyBackupFrameWriter(
               new WriteTimingOutputStream(socket.getOutputStream()), stamps, positions, counters);
       while (!closed.get()) {
-        if (fullDumpRequested || positions.recheckUnmappableSessions()) {
+        if (fullDumpRequested || positions.hasAnySessionBecomeMappable()) {
           fullDumpRequested = false;
           sendFullDump(frames);
         }
         QueuedLogEntry change = waiting.poll(IDLE_MILLIS, TimeUnit.MILLISECONDS);
         if (change != null) {
-          depth.addAndGet(-change.weight());
+          depth.addAndGet(-change.sizeInQueue());
           send(change.entry(), frames);
         }
         hasUnmappableSessions = positions.hasUnmappableSessions();

@@ -32,11 +32,11 @@ final class LegacyBackupCounters {
     return frames.get();
   }
 
-  boolean hasSentListenerWithMultipleServices() {
+  boolean hasSentSessionsOfMultiServiceListener() {
     return multipleServicesSent;
   }
 
-  SortedMap<String, Long> notSentByReason() {
+  SortedMap<String, Long> unsentChangeCountsByReason() {
     return copyCounterValues(notSent);
   }
 

@@ -71,7 +71,7 @@ final class LegacyBackupFrameWriter {
     }
     HttpSession other = indexMapper.findSameSessionUnderOtherKey(replicated.key());
     boolean newer = other != null && other.lastAccessMs() > replicated.lastAccessMs();
-    if (newer || !isSendableElseCountRefusal(PairEncoder.refusal(session))) {
+    if (newer || !checkSendableAndCountIfNot(PairEncoder.refusal(session))) {
       return;
     }
     detectListenerWithMultipleServices(session.key());
@@ -93,7 +93,7 @@ final class LegacyBackupFrameWriter {
   }
 
   private void put(RecentEntry entry) throws IOException, InterruptedException {
-    if (!isSendableElseCountRefusal(PairEncoder.refusal(entry.key()))) {
+    if (!checkSendableAndCountIfNot(PairEncoder.refusal(entry.key()))) {
       return;
     }
     long[] jiffies;
@@ -122,7 +122,7 @@ final class LegacyBackupFrameWriter {
     if (key instanceof HttpKey http) {
       sendDelete(http);
     } else if (key instanceof RecentKey recent
-        && isSendableElseCountRefusal(PairEncoder.refusal(recent))) {
+        && checkSendableAndCountIfNot(PairEncoder.refusal(recent))) {
       PairEncoder.entryGone(recent, flushIfFullAndGetBuffer());
       counters.countFrame();
     }
@@ -140,7 +140,7 @@ final class LegacyBackupFrameWriter {
       // the service's position in pound.cfg. Only one of the two was deleted, so send the remaining
       // session instead of a deletion.
       put(other);
-    } else if (isSendableElseCountRefusal(PairEncoder.refusal(key))) {
+    } else if (checkSendableAndCountIfNot(PairEncoder.refusal(key))) {
       PairEncoder.sessionGone(key, flushIfFullAndGetBuffer());
       counters.countFrame();
     }
@@ -165,9 +165,9 @@ final class LegacyBackupFrameWriter {
     }
   }
 
-  private boolean isSendableElseCountRefusal(Optional<String> refusal) {
-    refusal.ifPresent(counters::countUnsendableChange);
-    return refusal.isEmpty();
+  private boolean checkSendableAndCountIfNot(Optional<String> unsendableReason) {
+    unsendableReason.ifPresent(counters::countUnsendableChange);
+    return unsendableReason.isEmpty();
   }
 
   private ByteBuffer flushIfFullAndGetBuffer() throws IOException {

@@ -77,7 +77,7 @@ final class LegacySessionIndexMapper {
    * Returns whether a previously untranslatable session can now be translated, for example because
    * this host's Pound has started. Checks at most once per second.
    */
-  boolean recheckUnmappableSessions() {
+  boolean hasAnySessionBecomeMappable() {
     long nanos = System.nanoTime();
     if (unmappable.isEmpty() || nanos - lastCheckNanos < RECHECK_INTERVAL_NANOS) {
       return false;

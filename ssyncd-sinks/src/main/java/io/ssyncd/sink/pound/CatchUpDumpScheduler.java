@@ -67,7 +67,7 @@ final class CatchUpDumpScheduler {
   }
 
   /** Schedules a dump after a write, because Pound may have dropped session events during it. */
-  synchronized void scheduleDumpAfterWrite(PoundConnection pound) {
+  synchronized void scheduleSessionDumpAfterWrite(PoundConnection pound) {
     long now = System.nanoTime();
     if (now - lastWriteNanos >= BACKOFF_RESET_NANOS) {
       spacing.reset();
@@ -76,23 +76,23 @@ final class CatchUpDumpScheduler {
     lastWriteNanos = now;
     if (pendingConnection == null) {
       firstWriteNanos = now;
-      scheduleDumpCheck();
+      scheduleCheckForDueSessionDump();
     }
     pendingConnection = pound;
   }
 
-  private void scheduleDumpCheck() {
+  private void scheduleCheckForDueSessionDump() {
     CompletableFuture.delayedExecutor(POLL_MS, TimeUnit.MILLISECONDS, link::later)
-        .execute(this::requestDumpIfDue);
+        .execute(this::requestSessionDumpIfDue);
   }
 
-  private void requestDumpIfDue() {
+  private void requestSessionDumpIfDue() {
     if (!writeLock.tryLock()) {
-      scheduleDumpCheck();
+      scheduleCheckForDueSessionDump();
       return;
     }
     try {
-      PoundConnection pound = takeConnectionIfDumpDue();
+      PoundConnection pound = takeConnectionIfSessionDumpIsDue();
       if (pound != null) {
         var unused = pound.request();
       }
@@ -114,7 +114,7 @@ final class CatchUpDumpScheduler {
    * Returns the connection on which to request a dump now, or null if no dump is needed or it is
    * not due yet.
    */
-  private synchronized @Nullable PoundConnection takeConnectionIfDumpDue() {
+  private synchronized @Nullable PoundConnection takeConnectionIfSessionDumpIsDue() {
     PoundConnection pound = pendingConnection;
     if (pound == null || pound.isTelling() || !link.isCurrentConnection(pound)) {
       pendingConnection = null;
@@ -124,7 +124,7 @@ final class CatchUpDumpScheduler {
     boolean due =
         now - lastWriteNanos >= BURST_END_NANOS || now - firstWriteNanos >= FIRST_WAIT_NANOS;
     if (!due || now - notBeforeNanos < 0 || pound.isDumping()) {
-      scheduleDumpCheck();
+      scheduleCheckForDueSessionDump();
       return null;
     }
     pendingConnection = null;

@@ -19,13 +19,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * Fills the report of a dry run with examples of what a real write to Pound would do.
  *
- * @param table the farm's replicated sessions
+ * @param replicatedSessions the farm's replicated sessions
  * @param farm the configuration that Pound loaded, or null if it is unknown
- * @param mirror ssyncd's local copy of the sessions that Pound has reported
- * @param before the dump (full listing) of Pound's sessions on which the dry run is based
+ * @param sessionsInPound ssyncd's local copy of the sessions that Pound has reported
+ * @param dumpBeforeWrite the dump (full listing) of Pound's sessions on which the dry run is based
  */
 record PoundDryRunReporter(
-    List<SessionRecord> table, @Nullable PoundFarm farm, Mirror mirror, Dump before) {
+    List<SessionRecord> replicatedSessions, @Nullable PoundFarm farm, Mirror sessionsInPound, Dump dumpBeforeWrite) {
 
   /**
    * Adds the sessions that would be written to the dry-run report.
@@ -44,12 +44,12 @@ record PoundDryRunReporter(
       return;
     }
     Set<HttpKey> known = new HashSet<>();
-    for (SessionRecord record : table) {
+    for (SessionRecord record : replicatedSessions) {
       HttpKey key = ((HttpSession) record).key();
       known.add(farm == null ? key : farm.positions(key));
     }
-    mirror.sessions().stream()
-        .filter(session -> mirror.get(session.key(), before) != null)
+    sessionsInPound.sessions().stream()
+        .filter(session -> sessionsInPound.get(session.key(), dumpBeforeWrite) != null)
         .filter(session -> !known.contains(session.key()))
         .limit(ScopeReport.MAX_EXAMPLES)
         .forEach(
@@ -62,7 +62,7 @@ record PoundDryRunReporter(
   }
 
   private String describePoundState(HttpSession wanted) {
-    HttpSession inPound = mirror.get(wanted.key(), before);
+    HttpSession inPound = sessionsInPound.get(wanted.key(), dumpBeforeWrite);
     if (inPound == null) {
       return "the session is missing from Pound";
     }

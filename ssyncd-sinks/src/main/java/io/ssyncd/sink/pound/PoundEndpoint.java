@@ -207,7 +207,7 @@ public final class PoundEndpoint implements Endpoint {
    */
   @Override
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes) {
-    resyncAfterDeletion();
+    rereadPoundSessionsAfterOperatorDeletion();
     return Collections.emptySortedMap();
   }
 
@@ -219,7 +219,7 @@ public final class PoundEndpoint implements Endpoint {
   @Override
   public int forget(Collection<SessionKey> keys) {
     if (keys.stream().anyMatch(key -> key.scope().equals(Scope.farm(config.farm())))) {
-      resyncAfterDeletion();
+      rereadPoundSessionsAfterOperatorDeletion();
     }
     return 0;
   }
@@ -233,7 +233,7 @@ public final class PoundEndpoint implements Endpoint {
    * session. Without the re-read, ssyncd would skip that update, because it throttles timestamp
    * updates, and the session would not be replicated again.
    */
-  private void resyncAfterDeletion() {
+  private void rereadPoundSessionsAfterOperatorDeletion() {
     if (source.reporting()) {
       source.resync();
     }
@@ -337,7 +337,7 @@ public final class PoundEndpoint implements Endpoint {
             .latestResult(table)
             .worseOf(unmappableScan.latestResult(table))
             .worseOf(unmappableSessions.readiness());
-    return Optional.of(polled.worseOf(monitor.readinessFromConnectionOnly()));
+    return Optional.of(polled.worseOf(monitor.readinessBasedOnConnectionState()));
   }
 
   /**
@@ -353,14 +353,14 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   private Readiness checkLiveness(TableView table) {
-    return monitor.checkReadiness().worseOf(checkConfigurationIsKnown(table));
+    return monitor.checkReadiness().worseOf(checkPoundConfigurationIsKnown(table));
   }
 
   /**
    * Reports this member as not ready if the configuration of its Pound is unknown, because no
    * session can then be written to Pound.
    */
-  private Readiness checkConfigurationIsKnown(TableView table) {
+  private Readiness checkPoundConfigurationIsKnown(TableView table) {
     Optional<Warning> unknown = link.farm().unprepared();
     if (unknown.isPresent()) {
       return Readiness.notReady(

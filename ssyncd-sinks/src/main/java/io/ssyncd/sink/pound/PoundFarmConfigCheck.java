@@ -19,11 +19,11 @@ final class PoundFarmConfigCheck {
   private PoundFarmConfigCheck() {}
 
   static List<Warning> findWarnings(
-      Map<String, Path> configurations, Map<String, PoundctlTool> tools) {
+      Map<String, Path> configFilesByFarm, Map<String, PoundctlTool> poundctlByFarm) {
     PoundFarmConfigCheck found = new PoundFarmConfigCheck();
-    configurations.forEach(
-        (farm, file) -> found.checkConfigFile(farm, file, tools.containsKey(farm)));
-    tools.forEach(found::checkPoundctl);
+    configFilesByFarm.forEach(
+        (farm, file) -> found.checkConfigFile(farm, file, poundctlByFarm.containsKey(farm)));
+    poundctlByFarm.forEach(found::checkPoundctl);
     return found.warnings;
   }
 

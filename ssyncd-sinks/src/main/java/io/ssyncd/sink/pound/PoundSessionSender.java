@@ -98,7 +98,7 @@ final class PoundSessionSender {
       throw new IOException(progress + ": " + e.getMessage(), e);
     } finally {
       if (!done) {
-        poundSessions.unmarkSent(chunk);
+        poundSessions.forgetPossiblyUnsentSessions(chunk);
       }
     }
     buffer.clear();

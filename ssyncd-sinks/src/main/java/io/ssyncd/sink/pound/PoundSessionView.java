@@ -44,7 +44,7 @@ final class PoundSessionView {
     List<HttpKey> missing = new ArrayList<>();
     written.removeIf(
         session -> {
-          if (!isConfirmedByDump(session, mirror, latestDump)) {
+          if (!isWriteConfirmedBySessionDump(session, mirror, latestDump)) {
             missing.add(session.key());
           }
           return true;
@@ -53,13 +53,13 @@ final class PoundSessionView {
   }
 
   /**
-   * Returns whether Pound's session dump {@code after} contains the session that ssyncd wrote, or a
+   * Returns whether Pound's session dump {@code dumpAfterWrite} contains the session that ssyncd wrote, or a
    * newer version of it.
    *
-   * @param mirror ssyncd's local copy of the sessions that Pound has reported
+   * @param sessionsInPound ssyncd's local copy of the sessions that Pound has reported
    */
-  static boolean isConfirmedByDump(HttpSession written, Mirror mirror, Dump after) {
-    HttpSession inPound = mirror.get(written.key(), after);
+  static boolean isWriteConfirmedBySessionDump(HttpSession written, Mirror sessionsInPound, Dump dumpAfterWrite) {
+    HttpSession inPound = sessionsInPound.get(written.key(), dumpAfterWrite);
     return inPound != null && PoundWritePlan.isUpToDate(inPound, written);
   }
 
@@ -94,7 +94,7 @@ final class PoundSessionView {
   }
 
   /** Forgets sessions whose sending failed or has an unknown outcome. */
-  void unmarkSent(List<HttpSession> sessions) {
+  void forgetPossiblyUnsentSessions(List<HttpSession> sessions) {
     sessions.forEach(session -> written.remove(session.key()));
   }
 }

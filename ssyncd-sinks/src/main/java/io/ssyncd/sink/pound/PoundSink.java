@@ -123,7 +123,7 @@ public final class PoundSink implements SessionSink {
     this.poundSessions =
         new PoundSessionView(
             link.mirror(), link.sessionsSentSinceLastDump(), link.timestampConverter());
-    this.promotionReadBack = new PromotionWriteVerifier(link, feed, this::applyDump);
+    this.promotionReadBack = new PromotionWriteVerifier(link, feed, this::applySessionDump);
     this.writer = new PoundSessionSender(feed, poundSessions, link.timestampConverter());
     this.catchUp = new CatchUpDumpScheduler(link, writeLock);
     link.whenGone(lost::add);
@@ -133,7 +133,7 @@ public final class PoundSink implements SessionSink {
    * Updates ssyncd's view of Pound's sessions from a session dump. Sessions that ssyncd wrote but
    * the dump lacks are queued for the next write.
    */
-  private void applyDump(Dump dump) {
+  private void applySessionDump(Dump dump) {
     poundSessions.updateFromDump(dump).forEach(lost::add);
   }
 
@@ -167,7 +167,7 @@ public final class PoundSink implements SessionSink {
     if (!order.wants(scope)) {
       return List.of();
     }
-    PoundConnection pound = lockAndGetConnection();
+    PoundConnection pound = getConnectionAndAcquireWriteLock();
     try {
       return write(order, pound);
     } finally {
@@ -183,11 +183,11 @@ public final class PoundSink implements SessionSink {
   @Override
   public void writeForwardedRecords(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
-    PoundConnection pound = lockAndGetConnection();
+    PoundConnection pound = getConnectionAndAcquireWriteLock();
     try {
       link.farm().refresh();
       FarmFile.Description description = link.farm().describing(pound.peer());
-      applyDump(getOrRequestDump(pound, order));
+      applySessionDump(reuseOrRequestSessionDump(pound, order));
       List<HttpSession> wanted =
           PoundWritePlan.compute(
                   records,
@@ -207,7 +207,7 @@ public final class PoundSink implements SessionSink {
     }
   }
 
-  private PoundConnection lockAndGetConnection() throws IOException, InterruptedException {
+  private PoundConnection getConnectionAndAcquireWriteLock() throws IOException, InterruptedException {
     PoundConnection pound = link.connection();
     writeLock.lockInterruptibly();
     return pound;
@@ -223,7 +223,7 @@ public final class PoundSink implements SessionSink {
     try {
       writer.send(pound, sessions, order);
     } finally {
-      catchUp.scheduleDumpAfterWrite(pound);
+      catchUp.scheduleSessionDumpAfterWrite(pound);
     }
   }
 
@@ -231,8 +231,8 @@ public final class PoundSink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     link.farm().refresh();
     FarmFile.Description description = link.farm().describing(pound.peer());
-    Dump before = getOrRequestDump(pound, order);
-    applyDump(before);
+    Dump before = reuseOrRequestSessionDump(pound, order);
+    applySessionDump(before);
     PoundFarm farm = link.farm().readBy(pound.peer());
     ScopeReport.Tally tally = new ScopeReport.Tally(scope);
     if (order.dryRun()) {
@@ -335,7 +335,7 @@ public final class PoundSink implements SessionSink {
     if (order.promotion()) {
       tally.applied(wanted.size());
       Dump last = pound.lastDump();
-      if (!wanted.isEmpty() || !pound.isTelling() || last == null || !isFresh(last)) {
+      if (!wanted.isEmpty() || !pound.isTelling() || last == null || !isSessionDumpRecent(last)) {
         promotionReadBack.requestVerification(pound, wanted);
       }
     } else if (order.mayTargetBeServingClients()) {
@@ -382,7 +382,7 @@ public final class PoundSink implements SessionSink {
    * events, a follower cannot tell whether Pound serves clients. The follower therefore requests a
    * dump to restart the events, and skips the current write.
    */
-  private Dump getOrRequestDump(PoundConnection pound, WriteOrder order)
+  private Dump reuseOrRequestSessionDump(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {
     Dump last = pound.settled();
     if (order.mayTargetBeServingClients()
@@ -395,7 +395,7 @@ public final class PoundSink implements SessionSink {
     if (last != null
         && (sendingEvents || order.promotion())
         && last.proves()
-        && (anyAge || isFresh(last))) {
+        && (anyAge || isSessionDumpRecent(last))) {
       return last;
     }
     Duration pause = link.deafPause(pound);
@@ -414,7 +414,7 @@ public final class PoundSink implements SessionSink {
     return now;
   }
 
-  private static boolean isFresh(Dump dump) {
+  private static boolean isSessionDumpRecent(Dump dump) {
     return System.nanoTime() - dump.atNanos() < MAX_DUMP_AGE.toNanos();
   }
 
@@ -461,14 +461,14 @@ public final class PoundSink implements SessionSink {
       throws IOException, InterruptedException {
     Dump after;
     try {
-      after = failIfPoundSendsNoSessionEvents(pound.dumpAndCheckEventDelivery());
+      after = failIfPoundSendsNoSessionEvents(pound.dumpSessionsAndCheckPoundSendsEvents());
     } catch (InterruptedException e) {
       int all = sessions.size();
       String progress =
           feed + ": " + all + " of " + all + " sessions were sent to Pound, but none was verified";
       throw PoundSessionSender.cancellationException(progress, e);
     }
-    applyDump(after);
+    applySessionDump(after);
     // Skip the check with poundctl during a follower's frequent background writes. poundctl can
     // only list all sessions, which would be too expensive.
     PoundWriteVerifier.PoundctlListing listing =
@@ -481,7 +481,7 @@ public final class PoundSink implements SessionSink {
 
   /** Checks whether poundctl can currently be run, and updates the warning. */
   void checkPoundctl() {
-    tool.ifPresent(PoundctlSessionLister::checkRunnable);
+    tool.ifPresent(PoundctlSessionLister::checkThatPoundctlCanRun);
   }
 
   @Override

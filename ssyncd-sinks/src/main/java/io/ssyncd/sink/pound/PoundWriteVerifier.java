@@ -19,13 +19,13 @@ import org.jspecify.annotations.Nullable;
  * dump, which lists keys, backends and timestamps. If poundctl is configured, each session must
  * also appear in the output of poundctl, which lists keys and backends.
  *
- * @param mirror Pound's sessions according to the dump and later events
+ * @param sessionsInPound Pound's sessions according to the dump and later events
  * @param listing the output of poundctl, or null if it was not used
  * @param config the farm's configuration, which determines the sessions that have expired since the
  *     write
  */
 record PoundWriteVerifier(
-    Mirror mirror,
+    Mirror sessionsInPound,
     Dump dumpAfterWrite,
     @Nullable PoundctlListing listing,
     @Nullable FarmConfig config,
@@ -36,7 +36,7 @@ record PoundWriteVerifier(
    * report as applied, mismatched or expired.
    */
   void verify(HttpSession wanted, ScopeReport.Tally tally) {
-    HttpSession dumped = mirror.get(wanted.key(), dumpAfterWrite);
+    HttpSession dumped = sessionsInPound.get(wanted.key(), dumpAfterWrite);
     boolean upToDate = dumped != null && PoundWritePlan.isUpToDate(dumped, wanted);
     Long listed = listing == null ? null : listing.listedBackendIndex(wanted.key());
     boolean present = listed == null ? dumped != null : listed != PoundctlListing.NOT_LISTED;

@@ -64,7 +64,7 @@ final class PoundctlSessionLister {
    * Checks whether poundctl can be run, so that a problem is reported without waiting for the next
    * write.
    */
-  void checkRunnable() {
+  void checkThatPoundctlCanRun() {
     Optional<String> objection = ProgramFile.objection(tool.program());
     if (objection.isPresent()) {
       String text = feed + ": cannot run poundctl: " + objection.get();

@@ -41,7 +41,7 @@ final class PromotionWriteVerifier {
   private final Consumer<Dump> dumpListener;
   private volatile @Nullable TimestampedWarning missing;
 
-  private record TimestampedWarning(Warning warning, long nanos) {}
+  private record TimestampedWarning(Warning warning, long raisedAtNanos) {}
 
   /**
    * Creates the verifier.
@@ -79,12 +79,12 @@ final class PromotionWriteVerifier {
                 });
   }
 
-  private void warnIfSessionsMissing(List<HttpSession> written, Dump after) {
+  private void warnIfSessionsMissing(List<HttpSession> written, Dump dumpAfterWrite) {
     long now = link.config().clock().clusterTimeMillis();
     PoundFarm farm = link.farm().running();
     long count =
         written.stream()
-            .filter(session -> !PoundSessionView.isConfirmedByDump(session, link.mirror(), after))
+            .filter(session -> !PoundSessionView.isWriteConfirmedBySessionDump(session, link.mirror(), dumpAfterWrite))
             .filter(session -> farm == null || farm.refusal(session, now) != Reason.EXPIRED)
             .count();
     if (count > 0) {
@@ -108,7 +108,7 @@ final class PromotionWriteVerifier {
    */
   Optional<Warning> warning() {
     TimestampedWarning last = missing;
-    return last == null || System.nanoTime() - last.nanos() > WARNING_DURATION.toNanos()
+    return last == null || System.nanoTime() - last.raisedAtNanos() > WARNING_DURATION.toNanos()
         ? Optional.empty()
         : Optional.of(last.warning());
   }

@@ -62,7 +62,7 @@ final class UnmappableSessionDetector {
    * triggers a new scan.
    */
   private record SessionScanConditions(
-      @Nullable PoundFarm farm, Optional<String> leadersDigest, long epoch) {}
+      @Nullable PoundFarm farm, Optional<String> leaderConfigDigest, long leadershipPeriod) {}
 
   private final PoundLink link;
   private final Scope scope;
@@ -167,7 +167,7 @@ final class UnmappableSessionDetector {
     Optional<String> leaders = leadersDigest;
     SessionScanConditions inputs = new SessionScanConditions(farm, leaders, table.epoch());
     long now = System.nanoTime();
-    boolean newLeader = scanned != null && scanned.epoch() != inputs.epoch();
+    boolean newLeader = scanned != null && scanned.leadershipPeriod() != inputs.leadershipPeriod();
     usedNanos
         .values()
         .removeIf(
@@ -228,7 +228,7 @@ final class UnmappableSessionDetector {
   private static Readiness readinessFromRefusalReasons(Stream<Reason> reasons) {
     return reasons
         .findFirst()
-        .map(reason -> Readiness.notReady("Pound would refuse sessions: " + explain(reason)))
+        .map(reason -> Readiness.notReady("Pound would refuse sessions: " + explainWhyPoundRefusesSessions(reason)))
         .orElse(Readiness.READY);
   }
 
@@ -239,10 +239,10 @@ final class UnmappableSessionDetector {
             : WarningCatalogue.SESSIONS_REFUSED;
     return code.createWarning(
         "%s: this host's Pound would refuse %d sessions, because %s."
-            .formatted(scope, count, explain(reason)));
+            .formatted(scope, count, explainWhyPoundRefusesSessions(reason)));
   }
 
-  private static String explain(Reason reason) {
+  private static String explainWhyPoundRefusesSessions(Reason reason) {
     String text =
         switch (reason) {
           case RENAMED_SERVICE -> "their service has another name in that Pound's configuration";

@@ -104,14 +104,14 @@ public final class ReadinessPoller implements AutoCloseable {
   }
 
   /** Returns the latest result, or "catching up" before the first one. Never blocks. */
-  public synchronized Readiness latestResult(TableView current) {
+  public synchronized Readiness latestResult(TableView replicatedState) {
     long now = System.nanoTime();
     if (table == null) {
       Threads.startDaemon("ssyncd-readiness of " + subject, this::runChecksUntilClosed);
     } else if (checking) {
       checkingNanos += Math.min(MAX_GAP_NANOS, now - lastGetNanos);
     }
-    table = current;
+    table = replicatedState;
     lastGetNanos = now;
     Readiness last =
         Objects.requireNonNullElseGet(
@@ -130,7 +130,7 @@ public final class ReadinessPoller implements AutoCloseable {
       long pauseNanos = 0;
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
         long before = ProcessorTime.nanos();
-        boolean first = storeResultAndCheckIfFirst(runCheck(markCheckRunningAndGetState()));
+        boolean first = storeResultAndReturnWhetherItIsFirst(runCheck(beginCheckAndGetReplicatedState()));
         // The pause before the next check grows with the CPU time of this check. Ignore the CPU
         // time of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
@@ -161,13 +161,13 @@ public final class ReadinessPoller implements AutoCloseable {
     return reported;
   }
 
-  private synchronized TableView markCheckRunningAndGetState() {
+  private synchronized TableView beginCheckAndGetReplicatedState() {
     checking = true;
     return Objects.requireNonNull(table);
   }
 
   /** Stores the result of a check, and returns whether it was the first result. */
-  private synchronized boolean storeResultAndCheckIfFirst(Readiness result) {
+  private synchronized boolean storeResultAndReturnWhetherItIsFirst(Readiness result) {
     boolean first = reported == null;
     if (first || lastWasProblem || !result.isProblem()) {
       reported = result;

@@ -81,7 +81,7 @@ public final class RecentEndpoint implements Endpoint {
 
   @Override
   public Map<String, Boolean> optionalHostFeatures() {
-    return check.presenceOfRoutingFeatures();
+    return check.presenceOfIpForwardingAndNatRules();
   }
 
   @Override

@@ -31,7 +31,7 @@ final class RecentFarmRoutingCheck implements AutoCloseable {
    * Each key describes one of these features. Members compare the result; see {@link
    * io.ssyncd.node.Endpoint#optionalHostFeatures}.
    */
-  Map<String, Boolean> detectRoutingFeatures() throws IOException {
+  Map<String, Boolean> detectIpForwardingAndNatRules() throws IOException {
     Map<String, Boolean> parts = new HashMap<>();
     parts.put(
         "IPv4 forwarding (net.ipv4.ip_forward)",

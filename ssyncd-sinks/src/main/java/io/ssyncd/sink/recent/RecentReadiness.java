@@ -51,10 +51,10 @@ final class RecentReadiness implements ReadinessPoller.Check {
    * space for it either.
    *
    * @param sinceNanos when the wait before that lookup began
-   * @param keptByLeader whether the previously watched entry was still replicated after its wait,
+   * @param fitsInLeaderTable whether the previously watched entry was still replicated after its wait,
    *     which shows that the leader's table is larger than this host's
    */
-  private record EntryBeyondCapacity(SessionRecord entry, long sinceNanos, boolean keptByLeader) {}
+  private record EntryBeyondCapacity(SessionRecord entry, long sinceNanos, boolean fitsInLeaderTable) {}
 
   private final KernelTables tables;
   private final RecentFarmRoutingCheck routing;
@@ -83,7 +83,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
    * Returns whether IP forwarding and NAT rules are present, for comparison with the other members.
    * Empty unless this host has the xt_recent tables of a farm. May be called from any thread.
    */
-  Map<String, Boolean> presenceOfRoutingFeatures() {
+  Map<String, Boolean> presenceOfIpForwardingAndNatRules() {
     return optionalParts;
   }
 
@@ -93,7 +93,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
     boolean hasFarm =
         present.stream()
             .anyMatch(name -> RecentFarmClientIndex.farmKeyFromTableName(name).isPresent());
-    optionalParts = hasFarm ? routing.detectRoutingFeatures() : Map.of();
+    optionalParts = hasFarm ? routing.detectIpForwardingAndNatRules() : Map.of();
     if (cleared.getAndSet(false) || !present.isEmpty()) {
       lastSeen = present;
     }
@@ -163,7 +163,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
     long lagNanos = TimeUnit.MILLISECONDS.toNanos(Math.max(MIN_EVICTION_LAG_MS, capacity));
     EntryBeyondCapacity last = overflows.get(scope);
     if (last != null && now - last.sinceNanos() < lagNanos) {
-      return last.keptByLeader();
+      return last.fitsInLeaderTable();
     }
     boolean keptByLeader = last != null && table.get(last.entry().key()) != null;
     long expiredMs =

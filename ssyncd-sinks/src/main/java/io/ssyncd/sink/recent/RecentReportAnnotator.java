@@ -79,9 +79,9 @@ final class RecentReportAnnotator {
    * entries.
    */
   void addNotesOnIncompleteRestore(RecentWritePlan plan, RecentWritePlan.PlanContext context) {
-    if (plan.rowsDeletedInClusterCount() > 0) {
+    if (plan.removalsDueToClusterDeletionCount() > 0) {
       tally.note(
-          plan.rowsDeletedInClusterCount()
+          plan.removalsDueToClusterDeletionCount()
               + " entries are removed from the kernel, because they are no longer in the replicated"
               + " state.");
     }
@@ -114,22 +114,22 @@ final class RecentReportAnnotator {
     }
     long movedClients =
         plan.obsoleteRows().size()
-            - plan.rowsRemovedAsExpiredCount()
-            - plan.rowsDeletedInClusterCount();
+            - plan.expiredRowsToRemoveCount()
+            - plan.removalsDueToClusterDeletionCount();
     if (movedClients > 0) {
       tally.note(
           movedClients
               + " entries that ssyncd wrote are removed, because their clients have since moved to"
               + " another backend and have newer entries in that backend's xt_recent table.");
     }
-    if (plan.rowsRemovedAsExpiredCount() > 0) {
+    if (plan.expiredRowsToRemoveCount() > 0) {
       tally.note(
-          plan.rowsRemovedAsExpiredCount()
+          plan.expiredRowsToRemoveCount()
               + " entries that ssyncd wrote are removed, because they have expired.");
     }
-    if (plan.skippedBecauseClientMovedCount() > 0) {
+    if (plan.skippedBecauseClientChangedBackendCount() > 0) {
       tally.note(
-          plan.skippedBecauseClientMovedCount()
+          plan.skippedBecauseClientChangedBackendCount()
               + " entries are not written, because their clients have since moved to another"
               + " backend and have newer entries in that backend's xt_recent table.");
     }

@@ -160,7 +160,7 @@ final class RecentTableEraser {
    */
   private int runWithRetry(KernelTable table, TableOperation operation) throws IOException {
     try {
-      return runOnce(table, operation);
+      return openTableAndRunOperation(table, operation);
     } catch (NoSuchFileException | ClosedByInterruptException e) {
       throw e;
     } catch (IOException e) {
@@ -168,11 +168,11 @@ final class RecentTableEraser {
           "Cannot remove entries from the xt_recent table {}. Retrying once: {}",
           table.name(),
           e.toString());
-      return runOnce(table, operation);
+      return openTableAndRunOperation(table, operation);
     }
   }
 
-  private int runOnce(KernelTable table, TableOperation operation) throws IOException {
+  private int openTableAndRunOperation(KernelTable table, TableOperation operation) throws IOException {
     try (TableFiles.Commands commands = tables.files().open(table.name())) {
       return operation.apply(table, commands);
     }

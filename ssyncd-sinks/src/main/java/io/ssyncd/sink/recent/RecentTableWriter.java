@@ -59,7 +59,7 @@ final class RecentTableWriter {
    * @param tally counts the entries that were applied, mismatched, or refused because the table
    *     disappeared
    */
-  void run(WriteOrder.Fence fence, ScopeReport.Tally tally)
+  void run(WriteOrder.Fence abortCheck, ScopeReport.Tally tally)
       throws IOException, InterruptedException, FencedException {
     plan.entriesWrittenBeforeRestart().forEach(this::scheduleExpiryOfRowWrittenBeforeRestart);
     plan.upToDateRows().forEach(table::inPlace);
@@ -67,7 +67,7 @@ final class RecentTableWriter {
       return;
     }
     try {
-      sendPlannedCommands(fence);
+      sendPlannedCommands(abortCheck);
       verify(plan.entriesToWrite(), tally);
     } catch (FencedException | InterruptedException | ClosedByInterruptException e) {
       rememberRowsWrittenBeforeAbort(e);
@@ -98,7 +98,7 @@ final class RecentTableWriter {
     }
   }
 
-  private void sendPlannedCommands(WriteOrder.Fence fence)
+  private void sendPlannedCommands(WriteOrder.Fence abortCheck)
       throws IOException, InterruptedException, FencedException {
     try (TableFiles.Commands commands = tables.files().open(table.name())) {
       StockModuleRecentWriter stock =
@@ -111,7 +111,7 @@ final class RecentTableWriter {
       }
       OldestRowEvictor evictor = new OldestRowEvictor(stock);
       while (done < writes.size()) {
-        checkNotCancelled(fence);
+        checkNotCancelled(abortCheck);
         int count =
             writer.prepareNextBatch(writes, done, evictor.makeSpaceForNextBatch(writes, done));
         writer.flush(failed::put);
@@ -131,7 +131,7 @@ final class RecentTableWriter {
         : new LegacyModuleRecentWriter(commands, context.policy().hits(), moment);
   }
 
-  private void checkNotCancelled(WriteOrder.Fence fence)
+  private void checkNotCancelled(WriteOrder.Fence abortCheck)
       throws InterruptedException, FencedException {
     String where =
         "after "
@@ -143,8 +143,8 @@ final class RecentTableWriter {
     if (Thread.interrupted()) {
       throw new InterruptedException("the write was interrupted " + where);
     }
-    if (!fence.holds()) {
-      throw new FencedException("the write stopped " + where + ": " + fence.why());
+    if (!abortCheck.holds()) {
+      throw new FencedException("the write stopped " + where + ": " + abortCheck.why());
     }
   }
 
@@ -201,7 +201,7 @@ final class RecentTableWriter {
         : RecentWriteVerifier.verifyRowWrittenWithCurrentTime(
             planned.existingRow(),
             row,
-            StockModuleRecentWriter.hitsToWrite(planned, context.policy().hits()),
+            StockModuleRecentWriter.countAddCommandsToSend(planned, context.policy().hits()),
             tables.clock().width());
   }
 
@@ -228,11 +228,11 @@ final class RecentTableWriter {
      * @return the maximum size of the batch: 1 while planned evictions remain, and unlimited
      *     afterwards
      */
-    int makeSpaceForNextBatch(List<PlannedEntry> writes, int from) throws IOException {
+    int makeSpaceForNextBatch(List<PlannedEntry> writes, int nextEntryIndex) throws IOException {
       if (nextEviction == plan.rowsToEvict().size()) {
         return Integer.MAX_VALUE;
       }
-      if (writes.get(from).existingRow() == null) {
+      if (writes.get(nextEntryIndex).existingRow() == null) {
         if (free > 0) {
           free--;
         } else {

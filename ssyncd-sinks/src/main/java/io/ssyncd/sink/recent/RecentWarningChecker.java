@@ -41,7 +41,7 @@ final class RecentWarningChecker {
               || tableExists(table)
               || tables.isElsewhere(table);
       case TABLE_LIMIT -> countEntries(replicatedState, table) <= tables.module().room();
-      case XT_RECENT_MISSING -> areAllTablesStoredElsewhere(replicatedState) || canListTables();
+      case XT_RECENT_MISSING -> areAllEntriesStoredOutsideXtRecent(replicatedState) || canListTables();
       default -> replicatedState.count(Kind.RECENT) == 0;
     };
   }
@@ -68,7 +68,7 @@ final class RecentWarningChecker {
    * Returns whether this host needs no xt_recent table, because it stores all replicated entries
    * elsewhere, such as in nftables maps.
    */
-  private boolean areAllTablesStoredElsewhere(TableView replicatedState) {
+  private boolean areAllEntriesStoredOutsideXtRecent(TableView replicatedState) {
     return replicatedState.counts().keySet().stream()
         .filter(scope -> scope.kind() == Kind.RECENT)
         .allMatch(scope -> tables.isElsewhere(scope.name()));

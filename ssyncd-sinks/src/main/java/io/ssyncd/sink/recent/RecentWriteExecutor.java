@@ -164,13 +164,13 @@ final class RecentWriteExecutor {
         .checkModuleLimits(entries)
         .ifPresent(text -> warnings.warn(WarningCatalogue.TABLE_LIMIT.code(), table.name(), text));
     notes.addNotesOnIncompleteRestore(plan, context);
-    addPlanCounts(plan, table.name(), context.capacity(), tally);
+    addPlannedCountsToReport(plan, table.name(), context.capacity(), tally);
     if (order.dryRun()) {
       tally.applied(plan.entriesToWrite().size());
       RecentDryRunReporter.reportPlannedActions(plan, context.moment(), tally);
     } else {
       new RecentTableWriter(tables, table, plan, context, removals).run(order.fence(), tally);
-      enableDeletionReplicationIfLeader(table);
+      startReplicatingRowDeletionsIfLeader(table);
       notes.addNoteOnScheduledRowRemovals(
           removals.countRowsAwaitingRemoval(table), context.policy());
     }
@@ -195,13 +195,13 @@ final class RecentWriteExecutor {
    * Until the end of the Raft term, a row that disappears from the kernel table is then also
    * deleted from the replicated state. Does nothing after a follower's write.
    */
-  private void enableDeletionReplicationIfLeader(KernelTable table) {
+  private void startReplicatingRowDeletionsIfLeader(KernelTable table) {
     if (!order.routine() && !order.fence().equals(WriteOrder.Fence.NONE)) {
       table.truthFor(order.fence());
     }
   }
 
-  private static void addPlanCounts(
+  private static void addPlannedCountsToReport(
       RecentWritePlan plan, String table, int capacity, ScopeReport.Tally tally) {
     tally
         .unchanged(plan.upToDateEntryCount())

@@ -79,7 +79,7 @@ final class RecentWritePlan {
   }
 
   /** Returns how many of the obsolete rows are removed because their entries have expired. */
-  long rowsRemovedAsExpiredCount() {
+  long expiredRowsToRemoveCount() {
     return expiredRowCount;
   }
 
@@ -87,7 +87,7 @@ final class RecentWritePlan {
    * Returns how many of the obsolete rows are removed because their entries are no longer in the
    * replicated state.
    */
-  long rowsDeletedInClusterCount() {
+  long removalsDueToClusterDeletionCount() {
     return deletedRowCount;
   }
 
@@ -105,7 +105,7 @@ final class RecentWritePlan {
    * Returns the number of entries that are not written because another table of the farm has a
    * newer entry for the client.
    */
-  long skippedBecauseClientMovedCount() {
+  long skippedBecauseClientChangedBackendCount() {
     return movedClientCount;
   }
 
@@ -354,7 +354,7 @@ final class RecentWritePlan {
     for (int i = 0; i < candidates.size(); i++) {
       TableSlotCandidate candidate = candidates.get(i);
       if (i < excess) {
-        evictRowOrSkipEntryForLackOfSpace(candidate);
+        dropCandidateThatDoesNotFit(candidate);
       } else {
         assignTableSlotTo(candidate, context);
       }
@@ -362,7 +362,7 @@ final class RecentWritePlan {
     writes.sort(Comparator.comparingLong(planned -> planned.entry().lastSeenMs()));
   }
 
-  private void evictRowOrSkipEntryForLackOfSpace(TableSlotCandidate candidate) {
+  private void dropCandidateThatDoesNotFit(TableSlotCandidate candidate) {
     if (candidate.status() == RowStatus.EXTRA) {
       removed++;
     } else if (candidate.status() != RowStatus.SKIPPED) {

@@ -61,23 +61,23 @@ final class RecentWriteVerifier {
    * the original timestamps. The row must have gained a timestamp that is newer than those it had
    * before the write.
    *
-   * @param before the row before the write, or null if it did not exist
-   * @param row the row after the write
-   * @param hits the number of timestamps that the write added
+   * @param rowBeforeWrite the row before the write, or null if it did not exist
+   * @param rowAfterWrite the row after the write
+   * @param addedTimestampCount the number of timestamps that the write added
    */
   static RowVerificationResult verifyRowWrittenWithCurrentTime(
-      @Nullable RecentRow before, RecentRow row, int hits, JiffiesWidth width) {
+      @Nullable RecentRow rowBeforeWrite, RecentRow rowAfterWrite, int addedTimestampCount, JiffiesWidth width) {
     int old = 0;
-    if (before != null) {
-      while (old < row.stamps() && width.since(row.stamp(old), before.lastSeen()) <= 0) {
+    if (rowBeforeWrite != null) {
+      while (old < rowAfterWrite.stamps() && width.since(rowAfterWrite.stamp(old), rowBeforeWrite.lastSeen()) <= 0) {
         old++;
       }
     }
-    if (old == row.stamps()) {
+    if (old == rowAfterWrite.stamps()) {
       return new RowVerificationResult(null, 0);
     }
-    int writtenStamps = Math.min(row.stamps(), old + hits);
-    return new RowVerificationResult(keepOnlyOldestTimestamps(row, writtenStamps), writtenStamps);
+    int writtenStamps = Math.min(rowAfterWrite.stamps(), old + addedTimestampCount);
+    return new RowVerificationResult(keepOnlyOldestTimestamps(rowAfterWrite, writtenStamps), writtenStamps);
   }
 
   /**

@@ -56,7 +56,7 @@ class StockModuleRecentWriter implements RecentEntryWriter {
   }
 
   void sendAddCommands(PlannedEntry planned) throws IOException {
-    for (int i = hitsToWrite(planned, hits); i > 0; i--) {
+    for (int i = countAddCommandsToSend(planned, hits); i > 0; i--) {
       sendCommand('+', planned.address());
     }
   }
@@ -71,8 +71,8 @@ class StockModuleRecentWriter implements RecentEntryWriter {
    * (packet). The policy {@code PRESENCE} sends one command. Otherwise one is sent for each hit
    * that the kernel row lacks, and at least one.
    */
-  static int hitsToWrite(PlannedEntry planned, TablePolicy.Hits hits) {
-    if (hits == TablePolicy.Hits.PRESENCE) {
+  static int countAddCommandsToSend(PlannedEntry planned, TablePolicy.Hits hitPolicy) {
+    if (hitPolicy == TablePolicy.Hits.PRESENCE) {
       return 1;
     }
     int before = planned.existingRow() == null ? 0 : planned.existingRow().stamps();

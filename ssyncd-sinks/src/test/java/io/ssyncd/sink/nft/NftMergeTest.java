@@ -117,7 +117,7 @@ class NftMergeTest {
   }
 
   @Test
-  void unsyncedFollowerCannotChangeClientsBackend() throws Exception {
+  void outOfSyncFollowerCannotMoveClientToAnotherBackend() throws Exception {
     start(false);
     hosts.get("a").sendPackets(FIRST, 1);
     until("it is replicated", () -> cluster.records("c").size() == 1);

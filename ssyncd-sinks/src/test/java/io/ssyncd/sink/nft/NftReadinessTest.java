@@ -175,16 +175,16 @@ class NftReadinessTest {
     };
     for (String[] change : changes) {
       assertThat(readiness()).isEqualTo(Readiness.READY);
-      assertThat(check.presenceOfOptionalRules()).containsEntry(change[1], true);
+      assertThat(check.whichNatAndMapRulesExist()).containsEntry(change[1], true);
       host.run("nft", change[0]);
       assertThat(readiness()).as(change[0]).isEqualTo(Readiness.READY);
-      assertThat(check.presenceOfOptionalRules()).containsEntry(change[1], false);
+      assertThat(check.whichNatAndMapRulesExist()).containsEntry(change[1], false);
       host.run("nft", "-f", RULES);
     }
   }
 
   @Test
-  void requiresMapsThatAreConfiguredByExactNameOrHaveRecords() throws Exception {
+  void missingMapIsAFaultOnlyIfNamedInConfigOrHasRecords() throws Exception {
     configure(Map.of(), "inet shop clients*", "ip later *");
     assertThat(readiness()).isEqualTo(Readiness.READY);
     replicateElements("ip other farm", FieldType.IPV4_ADDR, 1);

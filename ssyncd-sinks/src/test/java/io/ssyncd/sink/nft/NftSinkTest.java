@@ -209,7 +209,7 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void warnsAboutMissingMapBeforePromotion() throws Exception {
+  void warnsAboutMissingMapBeforeAnyWriteIsAttempted() throws Exception {
     replicateElement("10.0.0.1", 0x200, 60_000);
     sink.checkForMissingMaps(cluster.table());
     assertThat(sink.missingMapsWarning()).isEmpty();
@@ -231,7 +231,7 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void reportsMapAsEmptiedOnlyOnceWhenMapIsRecreated() throws Exception {
+  void reportsRecreatedMapAsEmptiedOnlyOnce() throws Exception {
     replicateElement("10.0.0.1", 0x200, 60_000);
     write();
     kernel.add(shape(CLIENTS, "2", FieldType.IPV4_ADDR, 0));

@@ -102,8 +102,8 @@ class RecentToNftConverterTest extends NftSinkFixture {
   @Test
   void writesXtRecentEntriesToNftMapsWhenTableIsMigratedToNftables() throws Exception {
     replicateRecentEntry(A, "10.0.0.1", 20_000);
-    assertThat(sink.isConvertedToLocalMapElements(Scope.table(A))).isTrue();
-    assertThat(sink.isConvertedToLocalMapElements(Scope.table("bans"))).isFalse();
+    assertThat(sink.isXtRecentTableWrittenToNftMap(Scope.table(A))).isTrue();
+    assertThat(sink.isXtRecentTableWrittenToNftMap(Scope.table("bans"))).isFalse();
     assertThat(
             sink.write(
                 new WriteOrder(

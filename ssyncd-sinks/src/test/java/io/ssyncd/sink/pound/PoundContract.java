@@ -197,7 +197,7 @@ abstract class PoundContract {
   }
 
   @Test
-  void followerDetectsThatRestartedPoundNeedsRewriting() throws Exception {
+  void followerDetectsThatPoundLostItsSessionsInARestart() throws Exception {
     PoundEndpoint endpoint = endpoint();
     replicateSessions(10);
     assertThat(endpoint.sink().isUnwritten()).as("before the first write").isTrue();
@@ -240,7 +240,7 @@ abstract class PoundContract {
   }
 
   @Test
-  void disablesServicesAndBackendsAgainAfterPoundRestart() throws Exception {
+  void restoresDisabledStateOfServicesAndBackendsAfterPoundRestart() throws Exception {
     assumeThat(poundctlFor(pound)).as("Pound's own tool").isPresent();
     PoundEndpoint endpoint = endpoint();
     write(endpoint);
@@ -378,7 +378,7 @@ abstract class PoundContract {
    * connection closes.
    */
   @Test
-  void eventsResumeAfterAnotherProgramConnectedToTheSocket() throws Exception {
+  void reconnectsWhenAnotherProgramTakesOverPoundsEventSocket() throws Exception {
     assumeFalse(mountOptions().contains("noatime"), "needs access times");
     PoundEndpoint endpoint = startIngestingEndpoint();
     awaitImpact(endpoint, Readiness.Impact.NONE);

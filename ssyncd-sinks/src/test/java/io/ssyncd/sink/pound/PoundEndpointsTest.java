@@ -30,7 +30,7 @@ class PoundEndpointsTest {
   }
 
   @Test
-  void usesPerFarmConfigFileOrFallsBackToPathPattern() {
+  void usesDefaultPoundConfigPathUnlessFarmHasItsOwn() {
     assertThat(endpoints().kind()).isEqualTo(Kind.HTTP);
     try (Endpoint named = endpoints().open(Feed.farm("named"));
         Endpoint other = endpoints().open(Feed.farm("f2"))) {

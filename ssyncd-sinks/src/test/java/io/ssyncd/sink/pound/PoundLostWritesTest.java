@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
  */
 class PoundLostWritesTest extends PoundFixture {
   @Test
-  void warnsAboutLostPromotionWritesAndRetriesThem() throws Exception {
+  void newLeaderWarnsAndRetriesWhenPoundDropsWrittenSessions() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     pound.put(session(0, 0, 0, "moved", 5));
     PoundEndpoint endpoint = endpoint();

@@ -177,7 +177,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void unsyncedFollowerCannotChangeClientsBackend() throws Exception {
+  void followerCannotChangeBackendOfSessionMissingFromItsPound() throws Exception {
     start(false, Adopt.NEWER);
     addSession("a", "established", 0);
     until("it is replicated", () -> replicatedBackends("c").containsKey("established"));
@@ -192,7 +192,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void leaderAcceptsNewBackendWhenFollowerMovesAlreadySyncedSession() throws Exception {
+  void followerCanChangeBackendOfSessionAlreadyInItsPound() throws Exception {
     start(true, Adopt.NEWER);
     addSession("a", "moved", 0);
     until("c has it", () -> backendsInPound("c").containsKey("moved"));

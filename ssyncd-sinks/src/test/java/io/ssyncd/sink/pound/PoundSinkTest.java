@@ -67,7 +67,7 @@ class PoundSinkTest extends PoundFixture {
    * the cost of a small write.
    */
   @Test
-  void smallStandbySyncIntoLargeTableRequestsNoDump() throws Exception {
+  void standbyRequestsNoDumpAfterWritingFewOfManySessions() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -170,7 +170,7 @@ class PoundSinkTest extends PoundFixture {
    * session dump from Pound.
    */
   @Test
-  void standbySyncAfterInterruptedWriteKeepsNewerLocalSessions() throws Exception {
+  void standbyKeepsNewerSessionsInPoundAfterInterruptedWrite() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);

@@ -57,7 +57,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void keepsSessionsOfFirstServiceWhenSecondServiceGetsASession() throws Exception {
+  void newSessionDoesNotDeleteSessionsOfAnotherService() throws Exception {
     PoundSimulator pound = startPound();
     startIngest();
     for (int i = 0; i < 30; i++) {
@@ -216,7 +216,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void deletesSessionUnknownToPoundAfterTtlPlusGracePeriod() throws Exception {
+  void deletesLongExpiredSessionFromClusterUnlessPoundStillHasIt() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
     pound.simulateClientRequest(0, 0, key("used"));
@@ -270,7 +270,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void deletesSessionsLostWhileDisconnectedAfterDelay() throws Exception {
+  void delaysDeletionOfSessionThatPoundDroppedWhileDisconnected() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     for (int i = 0; i < 10; i++) {
       pound.put(session(0, 0, i % 2, "k" + i, 5));
@@ -290,7 +290,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void deletedSessionsStayDeletedWhenPoundDumpMayBeIncomplete() throws Exception {
+  void reconnectingWithoutPoundConfigDoesNotResurrectDeletedSessions() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     for (int i = 0; i < 50; i++) {
       pound.put(session(0, 0, 0, "gone" + i, 5));

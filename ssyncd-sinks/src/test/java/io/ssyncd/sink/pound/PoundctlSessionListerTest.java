@@ -49,7 +49,7 @@ class PoundctlSessionListerTest extends PoundFixture {
   }
 
   @Test
-  void countsSessionsListedByPoundctlAsApplied() throws Exception {
+  void verifiesWrittenSessionsByListingThemWithPoundctl() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint =
         endpoint(

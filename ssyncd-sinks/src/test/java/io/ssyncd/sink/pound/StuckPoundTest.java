@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 @Tag("long")
 class StuckPoundTest extends PoundFixture {
   @Test
-  void writeFailsWithSocketPathWhenPoundIsAbsent() {
+  void writeErrorNamesTheSocketWhenPoundIsNotRunning() {
     PoundEndpoint endpoint = endpoint();
     awaitWithTimeout().until(() -> !endpoint.source().status().warnings().isEmpty());
     assertThatThrownBy(() -> write(endpoint))

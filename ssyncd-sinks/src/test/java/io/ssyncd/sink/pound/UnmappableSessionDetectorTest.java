@@ -102,7 +102,7 @@ class UnmappableSessionDetectorTest extends PoundFixture {
   }
 
   @Test
-  void detectsPoundExitEvenWhileReadinessCheckOfSessionsHangs() throws Exception {
+  void detectsPoundExitEvenIfScanOfReplicatedSessionsHangs() throws Exception {
     Semaphore scan = new Semaphore(0);
     closeAfterTest(() -> scan.release(Integer.MAX_VALUE));
     TableView slow =

@@ -96,7 +96,7 @@ class FullTablesTest extends RecentSinkFixture {
   }
 
   @Test
-  void keepsNewestTimestampsWhenKernelRingIsTooShort() throws Exception {
+  void writesEntryThatHasMoreTimestampsThanKernelCanStore() throws Exception {
     setUpKernel(RecentWriteFormat.RESTORE, List.of());
     kernel.maxTimestampsPerRow = 4;
     replicateEntry("T", v4(1), LongStream.range(0, 10).map(i -> 10_000 - i * 1000).toArray());

@@ -128,7 +128,7 @@ class RealTablesTest extends RealTablesFixture {
   }
 
   @Test
-  void replicatesNewPacketsWhenRingBufferIndexWrapsToSameValue() throws Exception {
+  void detectsNewPacketsThatOverwriteAllTimestampsOfARow() throws Exception {
     leader.sendPackets(FIRST, 40);
     leaderEndpoint.source().start(cluster);
     await()

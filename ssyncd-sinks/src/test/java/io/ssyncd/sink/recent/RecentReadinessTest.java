@@ -94,7 +94,7 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void staysReadyWhileEvictionsFromFullTableReplicateLate() throws IOException {
+  void staysReadyWhenLeaderIsSlowToReplicateEvictions() throws IOException {
     for (int i = 0; i < 2000; i++) {
       replicateEntry("T", v4(i), 2000 - i);
       // Simulate a leader that replicates each eviction from its full table with a short delay.
@@ -108,20 +108,20 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void reportsIpForwardingOnlyIfHostHasAFarmTable() throws IOException {
+  void checksIpForwardingOnlyIfAFarmUsesAnXtRecentTable() throws IOException {
     String part = "IPv4 forwarding (net.ipv4.ip_forward)";
     Path setting = Files.createDirectories(sysctls.resolve("ipv4/conf/all")).resolve("forwarding");
     Files.writeString(setting, "0\n");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
-    assertThat(check.presenceOfRoutingFeatures()).as("T is not the table of a farm").isEmpty();
+    assertThat(check.presenceOfIpForwardingAndNatRules()).as("T is not the table of a farm").isEmpty();
 
     kernel.createTable("_web_0x200_sessions");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
-    assertThat(check.presenceOfRoutingFeatures()).containsEntry(part, false);
+    assertThat(check.presenceOfIpForwardingAndNatRules()).containsEntry(part, false);
 
     Files.writeString(setting, "1\n");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
-    assertThat(check.presenceOfRoutingFeatures()).containsEntry(part, true);
+    assertThat(check.presenceOfIpForwardingAndNatRules()).containsEntry(part, true);
     check.close();
   }
 }

@@ -79,7 +79,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void writingOneTableKeepsWarningAboutAnotherMissingTable() throws Exception {
+  void missingTableWarningPersistsWhenAnotherTableIsWritten() throws Exception {
     replicateEntry("T", v4(1), 5000);
     replicateEntry("NoRule", v4(1), 5000);
     write();
@@ -98,7 +98,7 @@ class RecentSinkTest extends RecentSinkFixture {
   /** The warning must clear without another write, because a follower may not write for months. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void missingTableWarningEndsWhenTableAppearsOrIsCleared(boolean cleared) throws Exception {
+  void missingTableWarningEndsWhenTableAppearsOrHasNoReplicatedEntries(boolean cleared) throws Exception {
     replicateEntry("NoRule", v4(1), 5000);
     ScopeReport missing = write().get(0);
     assertThat(missing.complete()).isFalse();
@@ -129,7 +129,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void replayModeWritesAddressOncePerRecordedHit() throws Exception {
+  void canBeConfiguredToWriteAddressOncePerRecordedPacket() throws Exception {
     setUpKernel(
         RecentWriteFormat.STOCK,
         List.of(new TablePolicy("T*", Optional.empty(), TablePolicy.Hits.REPLAY)));

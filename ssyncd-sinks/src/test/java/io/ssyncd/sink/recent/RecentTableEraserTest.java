@@ -105,7 +105,7 @@ class RecentTableEraserTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void erasesRemainingTablesBeforeReportingTableThatFailed(boolean clear) {
+  void erasesOtherTablesEvenIfOneTableFails(boolean clear) {
     kernel.failingReadsByTable.put("T", 2);
 
     assertThatThrownBy(

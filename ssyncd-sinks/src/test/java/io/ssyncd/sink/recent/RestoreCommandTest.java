@@ -44,7 +44,7 @@ class RestoreCommandTest extends RecentSinkFixture {
   }
 
   @Test
-  void reportsRefusedLineAndWritesTheRest() throws Exception {
+  void reportsEntryThatKernelRejectsAndWritesTheOthers() throws Exception {
     setUpKernel(RecentWriteFormat.RESTORE, List.of());
     for (int i = 0; i < 50; i++) {
       replicateEntry("T", v4(i), 1000 + i);
@@ -60,7 +60,7 @@ class RestoreCommandTest extends RecentSinkFixture {
   }
 
   @Test
-  void detectsLegacyRestoreCommandByProbing() throws Exception {
+  void detectsKernelThatUsesTheLegacyWriteFormat() throws Exception {
     setUpKernel(RecentWriteFormat.LEGACY, List.of());
     replicateEntry("T", v4(1), 3000, 1000);
     replicateEntry("T", v4(2), 3000, 2000);

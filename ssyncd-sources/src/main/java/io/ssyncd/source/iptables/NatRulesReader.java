@@ -44,8 +44,8 @@ public final class NatRulesReader implements Closeable {
     if (current.isEmpty() || !current.equals(generation)) {
       nftRules =
           kernel
-              .rules("ip nat")
-              .map(rules -> new NatRules(rules.dnat4(), rules.snat()))
+              .summarizeActiveRules("ip nat")
+              .map(rules -> new NatRules(rules.hasIpv4DnatRule(), rules.hasSnatRule()))
               .orElse(NatRules.NONE);
       generation = current;
     }

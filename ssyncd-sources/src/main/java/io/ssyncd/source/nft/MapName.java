@@ -31,7 +31,7 @@ record MapName(int family, String table, String map) {
   }
 
   /** Returns this name with an empty map part, which identifies the table. */
-  MapName toTableIdentifier() {
+  MapName withoutMapPart() {
     return new MapName(family, table, "");
   }
 

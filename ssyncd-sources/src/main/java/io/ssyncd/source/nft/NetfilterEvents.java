@@ -101,8 +101,8 @@ public final class NetfilterEvents implements Closeable {
     int[] error = {0};
     socket.sendAndReceive(
         "conntrack", count, count.lastSequenceNumber(), response -> error[0] = response.error());
-    socket.joinGroup(RULES, RECEIVE_BUFFER_BYTES);
-    socket.joinGroup(NEW_FLOWS, RECEIVE_BUFFER_BYTES);
+    socket.joinMulticastGroup(RULES, RECEIVE_BUFFER_BYTES);
+    socket.joinMulticastGroup(NEW_FLOWS, RECEIVE_BUFFER_BYTES);
     if (error[0] != 0) {
       listener.unavailable(
           "conntrack events are unavailable: " + NetlinkSocket.describeErrno(error[0]));

@@ -62,8 +62,8 @@ final class NetlinkAttributes {
    * Advances to the next attribute of the given type and returns its numeric value. Returns 0 if
    * there is no such attribute.
    */
-  long readNumber(int type) {
-    return advanceTo(type) ? readNumber() : 0;
+  long readNumber(int attributeType) {
+    return advanceTo(attributeType) ? readNumber() : 0;
   }
 
   /**

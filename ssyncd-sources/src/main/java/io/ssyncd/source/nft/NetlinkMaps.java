@@ -108,7 +108,7 @@ final class NetlinkMaps implements NftMaps {
   }
 
   @Override
-  public Optional<TableRules> rules(String table) throws IOException {
+  public Optional<TableRules> summarizeActiveRules(String table) throws IOException {
     MapName name = MapName.parse(table + " ").orElseThrow(() -> new NoSuchFileException(table));
     NetlinkRuleParser messages = new NetlinkRuleParser(name.family(), name.table());
     out.clear().beginMessage(GET_TABLE, NetlinkRequestBuilder.DUMP, name.family(), 0).endMessage();
@@ -152,7 +152,7 @@ final class NetlinkMaps implements NftMaps {
       if (consistent && tables.equals(before)) {
         return found.stream()
             .filter(set -> (set.flags() & NftSetDeclaration.ANONYMOUS) == 0)
-            .map(set -> set.toMapShape(tables.getOrDefault(set.name().toTableIdentifier(), 0L)))
+            .map(set -> set.toMapShape(tables.getOrDefault(set.name().withoutMapPart(), 0L)))
             .toList();
       }
       before = tables;
@@ -200,7 +200,7 @@ final class NetlinkMaps implements NftMaps {
     appendElementMessages(DELETE_ELEMENTS, 0, name, delete, key -> NftElementCodec.write(out, key));
     int create = NetlinkRequestBuilder.CREATE | NetlinkRequestBuilder.EXCLUSIVE;
     appendElementMessages(
-        NEW_ELEMENTS, create, name, add, element -> appendIfUnexpired(map, element));
+        NEW_ELEMENTS, create, name, add, element -> appendElementToRequestIfUnexpired(map, element));
     if (out.lastSequenceNumber() == out.firstSequenceNumber()) {
       return List.of();
     }
@@ -250,7 +250,7 @@ final class NetlinkMaps implements NftMaps {
     }
   }
 
-  private void appendIfUnexpired(MapShape map, Element element) {
+  private void appendElementToRequestIfUnexpired(MapShape map, Element element) {
     long leftMs = element.remainingMs(map, System.currentTimeMillis());
     if (leftMs >= 0) {
       NftElementCodec.write(out, element, leftMs);

@@ -140,10 +140,10 @@ final class NetlinkSocket implements Closeable {
   /**
    * Subscribes to a netlink multicast group.
    *
-   * @param bufferBytes the size of the socket's receive buffer
+   * @param receiveBufferBytes the size of the socket's receive buffer
    */
-  void joinGroup(int group, int bufferBytes) throws IOException {
-    setBufferSize(SO_RCVBUFFORCE, SO_RCVBUF, bufferBytes);
+  void joinMulticastGroup(int group, int receiveBufferBytes) throws IOException {
+    setBufferSize(SO_RCVBUFFORCE, SO_RCVBUF, receiveBufferBytes);
     setOption(SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, group);
   }
 
@@ -221,13 +221,13 @@ final class NetlinkSocket implements Closeable {
    * Returns whether the last response is complete.
    */
   private static boolean dispatchResponses(
-      ByteBuffer datagram, int first, int last, ResponseHandler handler) throws IOException {
+      ByteBuffer datagram, int firstSequenceNumber, int lastSequenceNumber, ResponseHandler handler) throws IOException {
     NetlinkMessages messages = new NetlinkMessages(datagram);
     boolean complete = false;
     while (messages.next()) {
       // Compare by subtraction, because sequence numbers wrap around.
-      if (messages.sequence() - first >= 0 && messages.sequence() - last <= 0) {
-        complete |= messages.isEndOfResponse() && messages.sequence() == last;
+      if (messages.sequence() - firstSequenceNumber >= 0 && messages.sequence() - lastSequenceNumber <= 0) {
+        complete |= messages.isEndOfResponse() && messages.sequence() == lastSequenceNumber;
         handler.onMessage(messages);
       }
     }
@@ -319,9 +319,9 @@ final class NetlinkSocket implements Closeable {
     return LastError.getLastError(RUNTIME);
   }
 
-  private static int requireSuccess(String call, long result) throws IOException {
+  private static int requireSuccess(String systemCallName, long result) throws IOException {
     if (result < 0) {
-      throw new IOException("the netlink call " + call + " failed: " + describeErrno(lastErrno()));
+      throw new IOException("the netlink call " + systemCallName + " failed: " + describeErrno(lastErrno()));
     }
     return (int) result;
   }

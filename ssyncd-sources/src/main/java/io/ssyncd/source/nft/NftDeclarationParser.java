@@ -108,7 +108,7 @@ final class NftDeclarationParser {
         data.isEmpty() ? Optional.of(FieldTypes.NONE) : parseTypes(data),
         NftElementSyntax.parseDurationMs(propertyValueOrEmpty("timeout")),
         Integer.parseInt("0" + propertyValueOrEmpty("size")),
-        NftElementLimits.findLimit(statementWords.toList()));
+        NftElementLimits.findTrafficLimitExpression(statementWords.toList()));
   }
 
   private String propertyValueOrEmpty(String propertyName) {

@@ -22,10 +22,10 @@ final class NftElementLimits {
   private NftElementLimits() {}
 
   /** Returns the name of the first limit in a netlink list of expressions, if any. */
-  static Optional<String> findLimit(NetlinkAttributes list) {
+  static Optional<String> findTrafficLimitExpression(NetlinkAttributes expressionList) {
     Optional<String> limit = Optional.empty();
-    while (list.next()) {
-      limit = limit.or(() -> readNameIfExpressionLimitsTraffic(list.nestedAttributes()));
+    while (expressionList.next()) {
+      limit = limit.or(() -> readNameIfExpressionLimitsTraffic(expressionList.nestedAttributes()));
     }
     return limit;
   }
@@ -40,7 +40,7 @@ final class NftElementLimits {
   }
 
   /** Returns the kernel's name for the first limit among the words of nft output, if any. */
-  static Optional<String> findLimit(Collection<String> words) {
-    return words.stream().filter(WORDS::containsKey).map(WORDS::get).findFirst();
+  static Optional<String> findTrafficLimitExpression(Collection<String> nftOutputWords) {
+    return nftOutputWords.stream().filter(WORDS::containsKey).map(WORDS::get).findFirst();
   }
 }

@@ -82,19 +82,19 @@ final class NftElementSyntax {
     List<String> right = colon < 0 ? List.of() : words.subList(colon + 1, words.size());
     // Skip the catch-all element and elements with a limit, because they do not bind a client to a
     // backend.
-    if (!left.isEmpty() && !left.get(0).equals("*") && NftElementLimits.findLimit(left).isEmpty()) {
-      long expires = parseNamedDurationMs(left, "expires");
+    if (!left.isEmpty() && !left.get(0).equals("*") && NftElementLimits.findTrafficLimitExpression(left).isEmpty()) {
+      long expires = parseDurationAfterKeywordMs(left, "expires");
       consumer.accept(
           new Element(
               parseFields(map.key(), left),
               parseFields(map.data(), right),
-              parseNamedDurationMs(left, "timeout"),
+              parseDurationAfterKeywordMs(left, "timeout"),
               left.contains("expires") ? listedAtMs + expires : 0));
     }
   }
 
-  private static long parseNamedDurationMs(List<String> words, String name) {
-    int at = words.indexOf(name);
+  private static long parseDurationAfterKeywordMs(List<String> words, String keyword) {
+    int at = words.indexOf(keyword);
     return at < 0 || at + 1 == words.size() ? 0 : parseDurationMs(words.get(at + 1));
   }
 

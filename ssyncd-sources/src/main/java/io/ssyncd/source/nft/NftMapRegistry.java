@@ -173,9 +173,9 @@ final class NftMapRegistry {
     return was;
   }
 
-  private void warnAboutMissingMaps(Set<String> matching) {
+  private void warnAboutMissingMaps(Set<String> existingMapAndSetNames) {
     health.clear(WarningCatalogue.NFT_MAP_MISSING.code());
-    for (String glob : config.maps().findGlobsMatchingNoMap(matching)) {
+    for (String glob : config.maps().findGlobsMatchingNoMap(existingMapAndSetNames)) {
       health.warn(
           WarningCatalogue.NFT_MAP_MISSING.code(),
           glob,
@@ -187,7 +187,7 @@ final class NftMapRegistry {
         .backends()
         .forEach(
             (glob, set) -> {
-              if (!matching.contains(set)) {
+              if (!existingMapAndSetNames.contains(set)) {
                 health.warn(
                     WarningCatalogue.NFT_MAP_MISSING.code(),
                     set,
@@ -205,7 +205,7 @@ final class NftMapRegistry {
               String name = scope.name();
               if (scope.kind() == Kind.NFT
                   && config.maps().match(name)
-                  && !matching.contains(name)) {
+                  && !existingMapAndSetNames.contains(name)) {
                 health.warn(
                     WarningCatalogue.NFT_MAP_MISSING.code(),
                     name,

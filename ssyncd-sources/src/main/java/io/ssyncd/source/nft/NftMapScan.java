@@ -58,7 +58,7 @@ final class NftMapScan {
    *
    * @return false if the map was removed or re-created
    */
-  boolean lookUpExpiringElements(NftMaps kernelMaps) throws IOException {
+  boolean lookUpElementsThatExpireSoon(NftMaps kernelMaps) throws IOException {
     map.beginExpiryCheck();
     return lookUpElementsNotSeenInThisScan(
         kernelMaps,

@@ -82,7 +82,7 @@ final class NftMapTracker {
   /**
    * How many of the {@link #STALE_CHECK_SCANS} scans remain. During these scans, an element that
    * appears for the first time is not replicated if it is an outdated leftover; see {@link
-   * #wasStaleAtFirstScan}.
+   * #wasAlreadyOutdatedAtFirstScan}.
    */
   private int staleCheckScansLeft;
 
@@ -158,17 +158,17 @@ final class NftMapTracker {
    * element lifetime, or longer if the lookups would otherwise use more than 10 % of a CPU. Called
    * after each full scan and each round of lookups.
    */
-  synchronized void scheduleExpiryCheck(long now, long costNanos) {
+  synchronized void scheduleExpiryCheck(long nowNanos, long lastCheckDurationNanos) {
     nextExpiryCheckNanos =
-        now + Math.max(TimeUnit.MILLISECONDS.toNanos(lifetimeMs / 4), 10 * costNanos);
+        nowNanos + Math.max(TimeUnit.MILLISECONDS.toNanos(lifetimeMs / 4), 10 * lastCheckDurationNanos);
   }
 
   /**
    * Returns whether the elements that expire soon must be looked up in the kernel now. Without that
    * lookup, the replicated records of clients that are still active could expire.
    */
-  synchronized boolean isExpiryCheckDue(long now) {
-    return !beforeFirstScan && now - nextExpiryCheckNanos >= 0;
+  synchronized boolean isExpiryCheckDue(long nowNanos) {
+    return !beforeFirstScan && nowNanos - nextExpiryCheckNanos >= 0;
   }
 
   synchronized boolean hasCompletedScan() {
@@ -197,7 +197,7 @@ final class NftMapTracker {
       known.setExpiryMs(index, endMs);
     }
     boolean shouldReport;
-    if (isNew && staleCheckScansLeft > 0 && wasStaleAtFirstScan(element, endMs)) {
+    if (isNew && staleCheckScansLeft > 0 && wasAlreadyOutdatedAtFirstScan(element, endMs)) {
       shouldReport = markElementOutdatedAndReturnFalse(index);
     } else if (compareWithCluster && !known.hasFlag(index, SEEN | OUTDATED)) {
       shouldReport = shouldReplaceReplicatedRecord(index, element, endMs);
@@ -237,7 +237,7 @@ final class NftMapTracker {
     }
     long unreportedMs = Math.abs(known.expiryMs(index) - known.reportedExpiryMs(index));
     return unreportedMs > EXPIRY_TOLERANCE_MS
-        && (!moved && !earlier || unreportedMs > refreshThresholdMs(toEntry(element, expiryMs)));
+        && (!moved && !earlier || unreportedMs > minExpiryExtensionToReplicateMs(toEntry(element, expiryMs)));
   }
 
   /**
@@ -265,7 +265,7 @@ final class NftMapTracker {
     known.setReportedExpiryMs(index, replicatedEndMs);
     return !record.sameTarget(replicated)
         || later < -EXPIRY_TOLERANCE_MS
-        || later > refreshThresholdMs(local);
+        || later > minExpiryExtensionToReplicateMs(local);
   }
 
   /**
@@ -277,7 +277,7 @@ final class NftMapTracker {
    * <p>This check runs only for {@link #STALE_CHECK_SCANS} scans, because it would also reject an
    * element that an operator adds with an old expiry time.
    */
-  private boolean wasStaleAtFirstScan(Element element, long expiryMs) {
+  private boolean wasAlreadyOutdatedAtFirstScan(Element element, long expiryMs) {
     NftEntry local = toEntry(element, expiryMs);
     if (local.usedMs() + EXPIRY_TOLERANCE_MS >= firstScanEndMs) {
       return false;
@@ -326,7 +326,7 @@ final class NftMapTracker {
    * may have happened while this daemon was down.
    */
   private boolean wasLastUsedBeforeMapClearOrPurge(OpaqueRecord local) {
-    OptionalLong watermark = reporter.table().dropWatermarkMs(local.key().scope());
+    OptionalLong watermark = reporter.table().clearedOrPurgedAtMs(local.key().scope());
     return watermark.isPresent() && local.usedMs() + EXPIRY_TOLERANCE_MS < watermark.getAsLong();
   }
 
@@ -335,8 +335,8 @@ final class NftMapTracker {
    * expiry time is replicated. This threshold limits the Raft log traffic that an active client
    * causes.
    */
-  private long refreshThresholdMs(NftEntry local) {
-    return Math.max(EXPIRY_TOLERANCE_MS, local.lifeMs() * refreshPercent / 100);
+  private long minExpiryExtensionToReplicateMs(NftEntry localEntry) {
+    return Math.max(EXPIRY_TOLERANCE_MS, localEntry.lifeMs() * refreshPercent / 100);
   }
 
   private NftEntry toEntry(Element element, long expiryMs) {

@@ -92,7 +92,7 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
       log.debug(
           "Cannot look up a new client's element; the next scan of the map will find it: {}",
           e.toString());
-      closeMaps();
+      closeLookupSocket();
       requestScan.run();
     }
   }
@@ -129,7 +129,7 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
     log.info("New clients are detected only by the periodic scan of the nftables maps: {}", why);
   }
 
-  private void closeMaps() {
+  private void closeLookupSocket() {
     NftMaps now = maps;
     maps = null;
     if (now != null) {
@@ -141,6 +141,6 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
   @Override
   public synchronized void close() {
     closed = true;
-    closeMaps();
+    closeLookupSocket();
   }
 }

@@ -92,7 +92,7 @@ final class NftPoller implements Runnable {
   }
 
   /** Requests a comparison of all elements with the replicated state. */
-  void resync() {
+  void requestFullResync() {
     resyncWanted = true;
     wake.release();
   }
@@ -246,7 +246,7 @@ final class NftPoller implements Runnable {
       NftMaps from = openMapsIfNeeded();
       long begin = cpuOrElapsedTimeNanos(from);
       NftMapScan scan = new NftMapScan(map, clock.behindMillis(), () -> stopped);
-      boolean same = fullScan ? scan.scanAll(from) : scan.lookUpExpiringElements(from);
+      boolean same = fullScan ? scan.scanAll(from) : scan.lookUpElementsThatExpireSoon(from);
       long cost = cpuOrElapsedTimeNanos(from) - begin;
       long now = System.nanoTime();
       map.scheduleExpiryCheck(now, cost);

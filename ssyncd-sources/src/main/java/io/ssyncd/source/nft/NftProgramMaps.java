@@ -56,7 +56,7 @@ final class NftProgramMaps implements NftMaps {
       return Optional.empty();
     }
     try {
-      return listMapDeclarations("table " + parsed.get().toTableIdentifier(), name).stream()
+      return listMapDeclarations("table " + parsed.get().withoutMapPart(), name).stream()
           .filter(map -> map.name().equals(name))
           .findFirst();
     } catch (NoSuchFileException e) {
@@ -65,7 +65,7 @@ final class NftProgramMaps implements NftMaps {
   }
 
   @Override
-  public Optional<TableRules> rules(String table) throws IOException {
+  public Optional<TableRules> summarizeActiveRules(String table) throws IOException {
     NftRuleTextParser text = new NftRuleTextParser(table.split(" ", 2)[0]);
     throwOnError(table, nft.runQuery(List.of("-t", "list table " + table), text::parseLine));
     return Optional.of(text.summarizeActiveRules());

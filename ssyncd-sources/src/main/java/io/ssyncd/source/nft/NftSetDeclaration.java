@@ -64,7 +64,7 @@ record NftSetDeclaration(
         case 16 -> handle = from.readNumber();
         case 17 ->
             limit = NftElementLimits.readNameIfExpressionLimitsTraffic(from.nestedAttributes());
-        case 18 -> limit = NftElementLimits.findLimit(from.nestedAttributes());
+        case 18 -> limit = NftElementLimits.findTrafficLimitExpression(from.nestedAttributes());
         default -> {
           // Ignore all remaining attributes of the set declaration, because they do not affect the
           // set's elements.
@@ -75,15 +75,15 @@ record NftSetDeclaration(
         new MapName(family, table, name),
         handle,
         types[2] == VERDICT_TYPE ? flags | VERDICTS : flags,
-        decodeTypes(types[0], types[1]),
-        decodeTypes(types[2], types[3]),
+        decodeFieldTypes(types[0], types[1]),
+        decodeFieldTypes(types[2], types[3]),
         timeoutMs,
         size,
         limit);
   }
 
-  private static Optional<FieldTypes> decodeTypes(int code, int bytes) {
-    return FieldTypes.of(code).filter(types -> types.bytes() == bytes);
+  private static Optional<FieldTypes> decodeFieldTypes(int typeCode, int expectedLengthBytes) {
+    return FieldTypes.of(typeCode).filter(types -> types.bytes() == expectedLengthBytes);
   }
 
   /**

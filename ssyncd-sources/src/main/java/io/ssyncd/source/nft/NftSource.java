@@ -163,7 +163,7 @@ public final class NftSource implements SessionSource {
   public synchronized void resync() {
     NftPoller current = poller;
     if (current != null) {
-      current.resync();
+      current.requestFullResync();
     }
   }
 

@@ -8,18 +8,18 @@ import java.util.Set;
  * and packets can reach its chain from a hook.
  *
  * @param usedMaps the maps and sets that active rules read or update, without family and table
- * @param dnat4 whether an active rule translates the destination of IPv4 packets
- * @param dnat6 whether an active rule translates the destination of IPv6 packets
+ * @param hasIpv4DnatRule whether an active rule translates the destination of IPv4 packets
+ * @param hasIpv6DnatRule whether an active rule translates the destination of IPv6 packets
  * @param backends the DNAT target addresses; empty if any of them is unknown
- * @param snat whether an active rule translates the source address, as {@code masquerade} does
+ * @param hasSnatRule whether an active rule translates the source address, as {@code masquerade} does
  * @param emptyDnatChains the chains of type nat at the prerouting hook that contain no rule
  */
 public record TableRules(
     Set<String> usedMaps,
-    boolean dnat4,
-    boolean dnat6,
+    boolean hasIpv4DnatRule,
+    boolean hasIpv6DnatRule,
     Set<InetAddress> backends,
-    boolean snat,
+    boolean hasSnatRule,
     Set<String> emptyDnatChains) {
 
   public TableRules {

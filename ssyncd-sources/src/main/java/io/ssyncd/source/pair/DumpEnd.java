@@ -74,8 +74,8 @@ public final class DumpEnd {
    * Marks the legacy master's dump as ended if no frame has arrived for the configured time.
    * Returns how the dump ended, or {@code NOT_YET} if it is still running.
    */
-  How endDumpIfQuietPeriodElapsed(long nanos) {
-    if (endReason == How.NOT_YET && nanos - lastFrameNanos >= quietNanos) {
+  How endDumpIfQuietPeriodElapsed(long nowNanos) {
+    if (endReason == How.NOT_YET && nowNanos - lastFrameNanos >= quietNanos) {
       endReason = How.QUIET;
     }
     return endReason;

@@ -358,7 +358,7 @@ public final class ImportRun {
         dump.endReason() == DumpEnd.How.NOT_YET
             ? 0
             : importer.importedKeys().countKeysNotResentSinceConnection(importer.connectionCount()),
-        importer.clearFrameCount(),
+        importer.receivedClearFrameCount(),
         importer.timestampConversionReport(),
         into.refused());
   }

@@ -32,15 +32,15 @@ final class ImportedKeySet {
    * Remembers the key of an imported record. Returns true if the key was new and there was capacity
    * for it.
    *
-   * @param lastSeenOnConnectionNumber the sequence number of the connection on which the legacy
+   * @param connectionNumber the sequence number of the connection on which the legacy
    *     master sent the key
    */
-  boolean add(SessionKey key, int lastSeenOnConnectionNumber) {
+  boolean add(SessionKey key, int connectionNumber) {
     if (lastConnectionByKey.size() >= capacity && !lastConnectionByKey.containsKey(key)) {
       overflows++;
       return false;
     }
-    if (lastConnectionByKey.put(key, lastSeenOnConnectionNumber) != null) {
+    if (lastConnectionByKey.put(key, connectionNumber) != null) {
       return false;
     }
     countByGroup.merge(ImportRecordGroup.of(key), 1, Integer::sum);

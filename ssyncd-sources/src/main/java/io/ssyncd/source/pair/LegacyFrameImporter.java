@@ -128,7 +128,7 @@ final class LegacyFrameImporter {
     cancelDeletion(key);
     HttpSession session = sessions.toSessionIfChanged(frame, isLiveUpdate);
     if (session == null) {
-      trackKeyOfSkippedFrame(key);
+      includeUnchangedRecordInStatistics(key);
       return;
     }
     submitMutationBlocking(PoundSessionImporter.toPutMutation(session));
@@ -155,7 +155,7 @@ final class LegacyFrameImporter {
       submitMutationBlocking(new Mutation.Put(entry));
       countRecordAsAddedOrUpdated(key);
     } else {
-      trackKeyOfSkippedFrame(key);
+      includeUnchangedRecordInStatistics(key);
     }
   }
 
@@ -177,7 +177,7 @@ final class LegacyFrameImporter {
    * Counts a record as imported even though its frame was skipped because it changed nothing. This
    * applies only if the record was imported earlier or already exists in the cluster.
    */
-  private void trackKeyOfSkippedFrame(SessionKey key) {
+  private void includeUnchangedRecordInStatistics(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicatedRecord(key) != null) {
       boolean unused = importedKeys.add(key, connection);
     }
@@ -299,7 +299,7 @@ final class LegacyFrameImporter {
     return key instanceof HttpKey ? sessions.counters : entries.counters;
   }
 
-  long clearFrameCount() {
+  long receivedClearFrameCount() {
     return clears;
   }
 
@@ -312,7 +312,7 @@ final class LegacyFrameImporter {
         jiffies.jiffiesPerSecond(),
         jiffies.measuredJiffiesPerSecond(),
         jiffies.hasTimestampFromLiveUpdate(),
-        sessions.minLiveUpdateLagBehindLocalClockMs());
+        sessions.minSessionAgeAtArrivalMs());
   }
 
   SortedMap<Kind, ImportReport.Counts> counts() {

@@ -54,19 +54,19 @@ final class LegacyJiffiesConverter {
   private static final int[] RATES = {100, 250, 300, 1000};
 
   private final int rate;
-  private JiffiesZeroTimeEstimate overallEstimate = new JiffiesZeroTimeEstimate();
+  private JiffiesOriginEstimate overallEstimate = new JiffiesOriginEstimate();
 
   /**
    * The estimate of when the master's jiffies counter was zero, based only on timestamps from the
    * current connection.
    */
-  private JiffiesZeroTimeEstimate connectionEstimate = new JiffiesZeroTimeEstimate();
+  private JiffiesOriginEstimate connectionEstimate = new JiffiesOriginEstimate();
 
   /**
    * The estimate of when the master's jiffies counter was zero, based only on live updates and not
    * on dumps.
    */
-  private JiffiesZeroTimeEstimate liveEstimate = new JiffiesZeroTimeEstimate();
+  private JiffiesOriginEstimate liveEstimate = new JiffiesOriginEstimate();
 
   /** Whether a live update has arrived on the current connection. */
   private boolean liveUpdateOnConnection;
@@ -82,7 +82,7 @@ final class LegacyJiffiesConverter {
    * received timestamp shows the latest time at which that can have been, and {@code zeroMs} keeps
    * the earliest of those times. {@code newest} is the highest jiffies value received.
    */
-  private static final class JiffiesZeroTimeEstimate {
+  private static final class JiffiesOriginEstimate {
     long zeroMs = Long.MAX_VALUE;
     long newest = Long.MIN_VALUE;
 
@@ -158,7 +158,7 @@ final class LegacyJiffiesConverter {
   }
 
   void onConnected() {
-    connectionEstimate = new JiffiesZeroTimeEstimate();
+    connectionEstimate = new JiffiesOriginEstimate();
     liveUpdateOnConnection = false;
   }
 
@@ -172,9 +172,9 @@ final class LegacyJiffiesConverter {
         || connectionEstimate.newest >= overallEstimate.newest) {
       return false;
     }
-    overallEstimate = new JiffiesZeroTimeEstimate();
+    overallEstimate = new JiffiesOriginEstimate();
     overallEstimate.addSample(connectionEstimate.zeroMs, connectionEstimate.newest);
-    liveEstimate = new JiffiesZeroTimeEstimate();
+    liveEstimate = new JiffiesOriginEstimate();
     liveUpdateOnConnection = false;
     firstLiveMs = -1;
     lastLive = 0;

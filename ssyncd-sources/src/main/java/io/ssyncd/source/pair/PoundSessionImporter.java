@@ -43,7 +43,7 @@ final class PoundSessionImporter {
       lagMs = Math.min(lagMs, now - session.lastAccessMs());
     }
     FarmConfig config = farmConfig(session.key().farm());
-    if (config != null && hasAmbiguousOneByteIds(session, config)) {
+    if (config != null && mayHaveIdsTruncatedToOneByte(session, config)) {
       counters.countRefusal("ambiguous-id");
       return null;
     }
@@ -63,9 +63,9 @@ final class PoundSessionImporter {
   }
 
   private @Nullable HttpSession sessionIfUpdateNeedsReplication(
-      HttpSession session, HttpSession known, long ttlMs) {
-    long newer = session.lastAccessMs() - known.lastAccessMs();
-    if (session.equals(known)) {
+      HttpSession importedSession, HttpSession replicatedSession, long ttlMs) {
+    long newer = importedSession.lastAccessMs() - replicatedSession.lastAccessMs();
+    if (importedSession.equals(replicatedSession)) {
       counters.unchanged++;
       return null;
     }
@@ -74,12 +74,12 @@ final class PoundSessionImporter {
       return null;
     }
     boolean moved =
-        session.backend() != known.backend() || !session.address().equals(known.address());
+        importedSession.backend() != replicatedSession.backend() || !importedSession.address().equals(replicatedSession.address());
     if (!moved && newer < options.thinning().intervalMs(ttlMs)) {
       counters.thinned++;
       return null;
     }
-    return session;
+    return importedSession;
   }
 
   /**
@@ -115,7 +115,7 @@ final class PoundSessionImporter {
    * sends only the low byte of each ID. An ID is therefore ambiguous if the farm has more than 256
    * listeners, the listener more than 256 services, or the service more than 256 backends.
    */
-  private static boolean hasAmbiguousOneByteIds(HttpSession session, FarmConfig config) {
+  private static boolean mayHaveIdsTruncatedToOneByte(HttpSession session, FarmConfig config) {
     if (config.listeners().size() > ID_VALUES) {
       return true;
     }
@@ -148,7 +148,7 @@ final class PoundSessionImporter {
    * is the smallest difference between the arrival time of a live session update and its timestamp.
    * Empty before the first live update.
    */
-  OptionalLong minLiveUpdateLagBehindLocalClockMs() {
+  OptionalLong minSessionAgeAtArrivalMs() {
     return lagMs == Long.MAX_VALUE ? OptionalLong.empty() : OptionalLong.of(lagMs);
   }
 

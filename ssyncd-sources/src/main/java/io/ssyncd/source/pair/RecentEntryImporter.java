@@ -116,7 +116,7 @@ final class RecentEntryImporter {
    * are counted.
    */
   @Nullable RecentEntry toEntryIfChanged(PairFrame.Entry frame, boolean isLiveUpdate) {
-    EntryWithJiffiesTimestamps row = storeRawEntry(frame, isLiveUpdate);
+    EntryWithJiffiesTimestamps row = storeEntryWithJiffiesTimestamps(frame, isLiveUpdate);
     if (row == null) {
       row =
           new EntryWithJiffiesTimestamps(
@@ -172,10 +172,10 @@ final class RecentEntryImporter {
 
   /** Stores an entry from the legacy master's dump. Returns null if the capacity is reached. */
   private @Nullable EntryWithJiffiesTimestamps storeDumpEntry(PairFrame.Entry frame) {
-    return storeRawEntry(frame, /* isLiveUpdate= */ false);
+    return storeEntryWithJiffiesTimestamps(frame, /* isLiveUpdate= */ false);
   }
 
-  private @Nullable EntryWithJiffiesTimestamps storeRawEntry(
+  private @Nullable EntryWithJiffiesTimestamps storeEntryWithJiffiesTimestamps(
       PairFrame.Entry frame, boolean isLiveUpdate) {
     long[] stamps = orderTimestampsOldestFirst(frame.jiffies(), frame.index());
     jiffies.addSample(

@@ -111,8 +111,8 @@ public final class PollSchedule {
     return idle;
   }
 
-  private long maxDelayForBatchingScansNanos(TableScanState timing) {
-    long eighth = (long) intervalIgnoringOtherTablesNanos(timing) / 8;
+  private long maxDelayForBatchingScansNanos(TableScanState tableState) {
+    long eighth = (long) intervalIgnoringOtherTablesNanos(tableState) / 8;
     return Math.max(SHORTEST_NANOS, Math.min(LONGEST_SLACK_NANOS, eighth));
   }
 

@@ -56,7 +56,7 @@ final class DumpEndDetector {
    * Returns whether Pound has not read the dump request yet. Frames that arrive until then are not
    * part of the dump.
    */
-  boolean isRequestUnread() {
+  boolean isDumpRequestUnreadByPound() {
     return step == DumpPhase.REQUESTED && requestReadNanos == null;
   }
 
@@ -145,8 +145,8 @@ final class DumpEndDetector {
       remaining -= bytesRead;
     }
     switch (step) {
-      case REQUESTED -> sendEndMarkerIfPoundReadDumpRequest(nowNanos, socket);
-      case MARKER_SENT -> startDrainingIfPoundReadEndMarker(socket);
+      case REQUESTED -> sendEndMarkerOncePoundHasReadRequest(nowNanos, socket);
+      case MARKER_SENT -> startDrainingOncePoundHasReadEndMarker(socket);
       default -> {}
     }
     boolean drained = step == DumpPhase.DRAINING && remaining <= 0;
@@ -156,10 +156,10 @@ final class DumpEndDetector {
     }
     step = DumpPhase.DONE;
     return new Dump(
-        generation, drained ? Dump.End.MARKER : Dump.End.QUIET, determineEventLiveness(), nowNanos);
+        generation, drained ? Dump.End.MARKER : Dump.End.QUIET, determineWhetherPoundSendsEvents(), nowNanos);
   }
 
-  private void sendEndMarkerIfPoundReadDumpRequest(long nowNanos, DumpSocket socket)
+  private void sendEndMarkerOncePoundHasReadRequest(long nowNanos, DumpSocket socket)
       throws IOException {
     OptionalInt unsent = socket.sendQueueBytes();
     if (unsent.isEmpty()) {
@@ -174,7 +174,7 @@ final class DumpEndDetector {
     }
   }
 
-  private void startDrainingIfPoundReadEndMarker(DumpSocket socket) {
+  private void startDrainingOncePoundHasReadEndMarker(DumpSocket socket) {
     OptionalInt unsent = socket.sendQueueBytes();
     // An empty send queue means that Pound has read the marker, or that Pound has died and the
     // kernel discarded the queue. To rule out the latter, check for a hang-up after reading the
@@ -191,7 +191,7 @@ final class DumpEndDetector {
     }
   }
 
-  private Dump.Liveness determineEventLiveness() {
+  private Dump.Liveness determineWhetherPoundSendsEvents() {
     if (canarySeen) {
       return Dump.Liveness.LIVE;
     }

@@ -37,7 +37,7 @@ final class FarmConfigCache {
       try (var lines = Files.newBufferedReader(file, StandardCharsets.ISO_8859_1)) {
         first = lines.readLine();
       }
-      return processHeader(poundParentProcess).equals(first)
+      return buildHeaderIdentifyingProcess(poundParentProcess).equals(first)
           ? Optional.of(PoundFarm.read(file, farm))
           : Optional.empty();
     } catch (NoSuchFileException e) {
@@ -56,7 +56,7 @@ final class FarmConfigCache {
   void save(PeerProcess poundParentProcess, PoundFarm loadedConfig) {
     try {
       String text =
-          processHeader(poundParentProcess) + "\n" + loadedConfig.configLinesAffectingSessions();
+          buildHeaderIdentifyingProcess(poundParentProcess) + "\n" + loadedConfig.configLinesAffectingSessions();
       writePrivateFile(cacheFilePath(), text.getBytes(StandardCharsets.ISO_8859_1));
     } catch (IOException e) {
       log.warn(
@@ -84,7 +84,7 @@ final class FarmConfigCache {
     return directory.resolve(farm + ".cfg");
   }
 
-  private static String processHeader(PeerProcess poundParentProcess) throws IOException {
+  private static String buildHeaderIdentifyingProcess(PeerProcess poundParentProcess) throws IOException {
     String boot = Files.readString(BOOT_ID_FILE, StandardCharsets.US_ASCII).strip();
     return "# " + boot + " " + poundParentProcess.pid() + " " + poundParentProcess.startTicks();
   }

@@ -182,7 +182,7 @@ final class FarmConfigReader {
           sessions = parseSession(line);
         }
         case "orurls" ->
-            requests.add(parseOrUrls(line) + (serviceIgnoreCase ? " in any case" : ""));
+            requests.add(parseOrUrlsBlock(line) + (serviceIgnoreCase ? " in any case" : ""));
         case "url" -> requests.add(line.normalized() + (serviceIgnoreCase ? " in any case" : ""));
         case "headrequire", "headdeny" -> requests.add(line.normalized());
         case "disabled" -> disabled = line.isArgumentEqualToOne();
@@ -276,7 +276,7 @@ final class FarmConfigReader {
   }
 
   /** Parses an OrURLs block, and returns its patterns sorted and joined by "or". */
-  private String parseOrUrls(PoundConfigLine block) throws FarmConfigException {
+  private String parseOrUrlsBlock(PoundConfigLine block) throws FarmConfigException {
     block.requireNoArgument();
     SortedSet<String> patterns = new TreeSet<>();
     for (PoundConfigLine line = nextLineInBlock(block);

@@ -215,10 +215,10 @@ public final class FarmFile {
     }
     return Optional.of(
         WarningCatalogue.CONFIGURATION_NEWER_THAN_PROCESS.createWarning(
-            describeChangedFile(path.get(), now.peer())));
+            describeConfigChangedAfterPoundReadIt(path.get(), now.peer())));
   }
 
-  private static String describeChangedFile(Path file, Peer peer) {
+  private static String describeConfigChangedAfterPoundReadIt(Path file, Peer peer) {
     return file
         + " was changed after Pound (pid "
         + peer.process().pid()
@@ -245,7 +245,7 @@ public final class FarmFile {
       return new Description(null, Reason.NO_CONFIGURATION, text);
     }
     return new Description(
-        null, Reason.CONFIGURATION_NEWER_THAN_PROCESS, describeChangedFile(path.get(), peer));
+        null, Reason.CONFIGURATION_NEWER_THAN_PROCESS, describeConfigChangedAfterPoundReadIt(path.get(), peer));
   }
 
   /**

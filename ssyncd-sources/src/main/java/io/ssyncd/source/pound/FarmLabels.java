@@ -114,7 +114,7 @@ final class FarmLabels {
     for (PoundServiceIdentity names : services) {
       ServiceWithStableIds service = new ServiceWithStableIds(names, serviceConfig(config, names));
       int number =
-          equal.merge(names.port() + " " + names.joinAddressNameAndRequestRules(), 1, Integer::sum);
+          equal.merge(names.port() + " " + names.combinedIdentityText(), 1, Integer::sum);
       backendsByPort
           .computeIfAbsent(service.port, p -> new HashSet<>())
           .addAll(service.backendPositions.keySet());
@@ -124,7 +124,7 @@ final class FarmLabels {
         own.add(label);
         owners
             .computeIfAbsent(label, l -> new ArrayList<>())
-            .add(new CandidateServiceForStableId(service, text.yieldsToUnnamedService()));
+            .add(new CandidateServiceForStableId(service, text.unnamedServiceTakesPrecedence()));
       }
     }
     owners.forEach(this::assignStableIdOrMarkAmbiguous);

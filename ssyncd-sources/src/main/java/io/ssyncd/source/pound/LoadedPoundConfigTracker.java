@@ -55,7 +55,7 @@ final class LoadedPoundConfigTracker {
     }
   }
 
-  private record LoadedConfig(PeerProcess monitor, PoundFarm farm) {}
+  private record LoadedConfig(PeerProcess poundParentProcess, PoundFarm farm) {}
 
   LoadedPoundConfigTracker(Optional<FarmConfigCache> cache) {
     this.cache = cache;
@@ -103,7 +103,7 @@ final class LoadedPoundConfigTracker {
     }
     PeerProcess monitor = peer.process().findPoundParentProcess().orElse(null);
     LoadedConfig before = last;
-    if (before != null && before.monitor().equals(monitor)) {
+    if (before != null && before.poundParentProcess().equals(monitor)) {
       return before.farm();
     }
     PoundFarm found =
@@ -111,7 +111,7 @@ final class LoadedPoundConfigTracker {
             ? null
             : cache
                 .flatMap(copy -> copy.load(monitor))
-                .map(this::preferEquivalentLiveConfig)
+                .map(this::preferEquivalentConfigReadFromPoundCfg)
                 .orElse(null);
     if (found == null) {
       boolean forked = monitor != null && !monitor.equals(peer.process());
@@ -129,7 +129,7 @@ final class LoadedPoundConfigTracker {
    * cached copy if there is none. Messages then show the path of pound.cfg instead of the path of
    * the cache file.
    */
-  private PoundFarm preferEquivalentLiveConfig(PoundFarm cachedConfig) {
+  private PoundFarm preferEquivalentConfigReadFromPoundCfg(PoundFarm cachedConfig) {
     return versions.stream()
         .map(ConfigVersion::farm)
         .filter(cachedConfig::isEquivalentTo)

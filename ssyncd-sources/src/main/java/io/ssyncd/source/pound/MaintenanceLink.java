@@ -133,7 +133,7 @@ public final class MaintenanceLink {
         learn(now.encode());
         applied = new AppliedOverrides(link.lastConnectedPoundProcess(), now.encode());
       }
-      failure = now.isComplete() ? null : tooManyOverridesWarning();
+      failure = now.containsAllChanges() ? null : tooManyOverridesWarning();
     } catch (IOException e) {
       recordFailure("cannot read which services and backends are disabled in Pound", e);
     }

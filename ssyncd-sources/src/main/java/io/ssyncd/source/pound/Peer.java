@@ -28,27 +28,27 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
    * Identifies the Pound process at the other end of a Unix socket, from the socket's peer
    * credentials.
    *
-   * @param path the socket file. If Pound runs in another PID namespace, its start time is
+   * @param socketPath the socket file. If Pound runs in another PID namespace, its start time is
    *     unreadable, and the file's modification time is used instead.
    * @throws LinkException if the process runs as an untrusted user or has exited
    */
-  static Peer identify(PoundSocket socket, Path path, PoundUserCheck owner) throws IOException {
+  static Peer identifyPoundProcess(PoundSocket socket, Path socketPath, PoundUserCheck userCheck) throws IOException {
     Credentials credentials = socket.peerCredentials();
     int uid = credentials.getUid();
-    if (!owner.isTrustedUid(uid)) {
+    if (!userCheck.isTrustedUid(uid)) {
       throw new LinkException(
           WarningCatalogue.POUND_PEER_REFUSED.code(),
           "refusing to use "
-              + path
+              + socketPath
               + ": the listening process runs as uid "
               + uid
               + ", not as "
-              + owner.describeAllowedUsers()
+              + userCheck.describeAllowedUsers()
               + " (see http.user)");
     }
     int pid = credentials.getPid();
     if (pid == 0) {
-      long socketModifiedMs = Files.getLastModifiedTime(path, LinkOption.NOFOLLOW_LINKS).toMillis();
+      long socketModifiedMs = Files.getLastModifiedTime(socketPath, LinkOption.NOFOLLOW_LINKS).toMillis();
       return new Peer(
           new PeerProcess(0, UNKNOWN_PROCESS_COUNTER.incrementAndGet()), uid, socketModifiedMs);
     }
@@ -58,15 +58,15 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
                 () ->
                     new LinkException(
                         WarningCatalogue.POUND_UNREACHABLE.code(),
-                        path + ": the Pound process (pid " + pid + ") has exited"));
+                        socketPath + ": the Pound process (pid " + pid + ") has exited"));
     long configured =
         process
-            .configReadTimeMs()
+            .estimateWhenPoundReadConfigMs()
             .orElseThrow(
                 () ->
                     new LinkException(
                         WarningCatalogue.POUND_UNREACHABLE.code(),
-                        path + ": the Pound process (pid " + pid + ") has exited"));
+                        socketPath + ": the Pound process (pid " + pid + ") has exited"));
     return new Peer(process, uid, configured);
   }
 }

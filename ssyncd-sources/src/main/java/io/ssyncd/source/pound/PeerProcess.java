@@ -66,8 +66,8 @@ public record PeerProcess(long pid, long startTicks) {
    * @return wall-clock milliseconds, accurate to a few hundredths of a second; empty if the process
    *     has exited
    */
-  Optional<Long> configReadTimeMs() {
-    List<ProcStatEntry> line = forkAncestry();
+  Optional<Long> estimateWhenPoundReadConfigMs() {
+    List<ProcStatEntry> line = processChainFromPoundParent();
     if (line.isEmpty()) {
       return Optional.empty();
     }
@@ -108,7 +108,7 @@ public record PeerProcess(long pid, long startTicks) {
    * @return empty if this process has exited
    */
   Optional<PeerProcess> findPoundParentProcess() {
-    return forkAncestry().stream()
+    return processChainFromPoundParent().stream()
         .findFirst()
         .map(stat -> new PeerProcess(stat.pid(), stat.startTicks()));
   }
@@ -118,7 +118,7 @@ public record PeerProcess(long pid, long startTicks) {
    * The first element is normally Pound's monitor (parent) process. Returns an empty list if this
    * process has exited.
    */
-  private List<ProcStatEntry> forkAncestry() {
+  private List<ProcStatEntry> processChainFromPoundParent() {
     Deque<ProcStatEntry> line = new ArrayDeque<>();
     ProcStatEntry.readForPid(pid)
         .filter(stat -> stat.startTicks() == startTicks)

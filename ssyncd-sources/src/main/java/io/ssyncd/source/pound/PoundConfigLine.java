@@ -103,8 +103,8 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
     return argumentText().equals("1");
   }
 
-  FarmConfigException syntaxError(String what) {
-    return new FarmConfigException(location() + ": " + what);
+  FarmConfigException syntaxError(String problem) {
+    return new FarmConfigException(location() + ": " + problem);
   }
 
   /** Returns {@code file:line}, for error messages. */

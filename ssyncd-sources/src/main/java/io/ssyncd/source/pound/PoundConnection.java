@@ -134,7 +134,7 @@ public final class PoundConnection {
 
   /** Requests the first dump. Must be called before the connection is shared with other threads. */
   void requestInitialDump() throws IOException {
-    CompletableFuture<Dump> unused = requestDumpWithCanary();
+    CompletableFuture<Dump> unused = requestDumpWithEventDeliveryCheck();
   }
 
   /**
@@ -159,7 +159,7 @@ public final class PoundConnection {
           return;
         }
         if (bytes > 0) {
-          if (activeDump == null || !activeDump.isRequestUnread()) {
+          if (activeDump == null || !activeDump.isDumpRequestUnreadByPound()) {
             progressNanos = System.nanoTime();
           }
           decoder.feed(buffer.flip(), frame -> frames.onFrame(frame, dump));
@@ -229,8 +229,8 @@ public final class PoundConnection {
    *
    * @return whether the frame was sent
    */
-  boolean pingIfIdle(Duration idle) throws IOException {
-    return dump == null && sender.sendPingIfIdle(idle);
+  boolean pingIfIdle(Duration minIdleTime) throws IOException {
+    return dump == null && sender.sendPingIfIdle(minIdleTime);
   }
 
   /**
@@ -279,7 +279,7 @@ public final class PoundConnection {
    * session to Pound, to test whether Pound still sends session events. The returned dump includes
    * the result of that test.
    */
-  public Dump dumpAndCheckEventDelivery() throws IOException, InterruptedException {
+  public Dump dumpSessionsAndCheckPoundSendsEvents() throws IOException, InterruptedException {
     return dump(/* prove= */ true);
   }
 
@@ -292,7 +292,7 @@ public final class PoundConnection {
     dumpRequestLock.lockInterruptibly();
     try {
       settled();
-      return requestDumpWithCanary();
+      return requestDumpWithEventDeliveryCheck();
     } finally {
       dumpRequestLock.unlock();
     }
@@ -306,13 +306,13 @@ public final class PoundConnection {
    * @throws IOException in the same cases as {@link #send}
    */
   public void awaitTaken() throws IOException, InterruptedException {
-    if (sender.awaitPoundReadAllData()) {
+    if (sender.waitUntilPoundHasReadAllData()) {
       // Send a marker, a frame that Pound ignores. Once Pound has read the marker, it has processed
       // all earlier frames. Pause first, so that Pound does not read the marker and the earlier
       // frames in one recv call.
       TimeUnit.NANOSECONDS.sleep(DumpEndDetector.MARKER_DELAY_NANOS);
       sender.sendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
-      sender.awaitPoundReadAllData();
+      sender.waitUntilPoundHasReadAllData();
     }
   }
 
@@ -327,7 +327,7 @@ public final class PoundConnection {
     return activeDump == null ? lastDump : awaitDump(activeDump.result());
   }
 
-  private CompletableFuture<Dump> requestDumpWithCanary() throws IOException {
+  private CompletableFuture<Dump> requestDumpWithEventDeliveryCheck() throws IOException {
     return sendDumpRequest(/* checkEventDelivery= */ true);
   }
 

@@ -47,12 +47,12 @@ final class PoundFrameHandler {
   }
 
   /** Sets the single callback for sessions that Pound has deleted. The callback must not block. */
-  void setDeletionCallback(Consumer<HttpKey> callback) {
+  void setSessionDeletedCallback(Consumer<HttpKey> callback) {
     deletionCallback = callback;
   }
 
   /** Notifies the deletion callback that Pound no longer has the session. */
-  void notifyDeleted(HttpKey key) {
+  void notifySessionDeleted(HttpKey key) {
     deletionCallback.accept(key);
   }
 
@@ -74,7 +74,7 @@ final class PoundFrameHandler {
   }
 
   /** Returns the number of session additions and updates that Pound reported outside dumps. */
-  long clientEventCount() {
+  long liveSessionAddOrUpdateCount() {
     return traffic.get();
   }
 
@@ -82,7 +82,7 @@ final class PoundFrameHandler {
    * Returns the number of reported sessions that were ignored because they had already exceeded
    * their TTL.
    */
-  long alreadyExpiredSessionReportCount() {
+  long ignoredExpiredSessionCount() {
     return late.get();
   }
 
@@ -164,7 +164,7 @@ final class PoundFrameHandler {
       listener.onSessionDeleted(key, reported);
       recordWhetherDeletedSessionHadExpired(
           reported == null ? null : reported.session(), sent.remove(key));
-      notifyDeleted(key);
+      notifySessionDeleted(key);
     }
   }
 

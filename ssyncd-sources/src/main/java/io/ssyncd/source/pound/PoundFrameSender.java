@@ -132,7 +132,7 @@ final class PoundFrameSender {
    * @throws IOException if the connection closed, or Pound read nothing for {@link
    *     PoundLinkConfig#answerTimeout}
    */
-  boolean awaitPoundReadAllData() throws IOException, InterruptedException {
+  boolean waitUntilPoundHasReadAllData() throws IOException, InterruptedException {
     int minUnsent = Integer.MAX_VALUE;
     long waitingSince = System.nanoTime();
     while (true) {

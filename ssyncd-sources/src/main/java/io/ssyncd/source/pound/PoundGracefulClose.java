@@ -61,7 +61,7 @@ final class PoundGracefulClose {
       }
       try (PoundSocket second = PoundSocket.connect(path)) {
         if (second.peerCredentials().getPid() == peer.process().pid()) {
-          stopEventsOnFirstConnection(socketToClose, second);
+          stopPoundEventsUsingSecondConnection(socketToClose, second);
           halfCloseAndAwaitEof(socketToClose);
           halfCloseAndAwaitEof(second);
           return;
@@ -76,12 +76,12 @@ final class PoundGracefulClose {
     }
   }
 
-  private void stopEventsOnFirstConnection(PoundSocket first, PoundSocket second)
+  private void stopPoundEventsUsingSecondConnection(PoundSocket connectionToClose, PoundSocket secondConnection)
       throws IOException {
     ByteBuffer marker = ByteBuffer.allocateDirect(FrameEncoder.MAX_FRAME);
     FrameEncoder.marker(config.farm(), marker);
     marker.flip();
-    if (second.write(marker) == 0) {
+    if (secondConnection.write(marker) == 0) {
       // The write timed out, so Pound has stopped reading. It then sends no events either, so the
       // first connection does not need to be drained.
       return;
@@ -89,12 +89,12 @@ final class PoundGracefulClose {
     long deadline = System.nanoTime() + config.closeTimeout().toNanos();
     long quietSince = 0;
     while (System.nanoTime() < deadline) {
-      int bytesOnFirst = drain(first, TICK_MS);
-      int bytesOnSecond = drain(second, 0);
+      int bytesOnFirst = drain(connectionToClose, TICK_MS);
+      int bytesOnSecond = drain(secondConnection, 0);
       if (bytesOnFirst < 0 || bytesOnSecond < 0) {
         return; // Pound has closed the connection or exited.
       }
-      OptionalInt unsent = second.socketQueueForReaderThread().sendQueueBytes();
+      OptionalInt unsent = secondConnection.socketQueueForReaderThread().sendQueueBytes();
       long now = System.nanoTime();
       if (bytesOnFirst + bytesOnSecond > 0 || (unsent.isPresent() && unsent.getAsInt() != 0)) {
         quietSince = 0;

@@ -140,7 +140,7 @@ public final class PoundLink implements AutoCloseable {
 
   /** Returns the number of session additions and updates that Pound reported outside dumps. */
   long clientEventCount() {
-    return frames.clientEventCount();
+    return frames.liveSessionAddOrUpdateCount();
   }
 
   /**
@@ -209,7 +209,7 @@ public final class PoundLink implements AutoCloseable {
     }
     if (deafPause(now).isZero()) {
       try {
-        Dump unused = now.dumpAndCheckEventDelivery();
+        Dump unused = now.dumpSessionsAndCheckPoundSendsEvents();
       } catch (IOException e) {
         log.debug(
             "Farm {}: cannot check whether Pound has resumed sending session events.",
@@ -223,7 +223,7 @@ public final class PoundLink implements AutoCloseable {
 
   /** Sets the callback for sessions that Pound has deleted. The callback must not block. */
   public void whenGone(Consumer<HttpKey> callback) {
-    frames.setDeletionCallback(callback);
+    frames.setSessionDeletedCallback(callback);
   }
 
   /** Returns the sessions that ssyncd has written to Pound since the last session dump. */
@@ -256,7 +256,7 @@ public final class PoundLink implements AutoCloseable {
         mirror.overflows(),
         frames.frameCount(),
         health.protocolErrorCount(),
-        frames.alreadyExpiredSessionReportCount(),
+        frames.ignoredExpiredSessionCount(),
         frames.unexpectedFrameCount(),
         health.connectionCount(),
         warnings);
@@ -330,7 +330,7 @@ public final class PoundLink implements AutoCloseable {
   private PoundConnection initConnection(PoundSocket socket) throws IOException {
     boolean begun = false;
     try {
-      Peer peer = Peer.identify(socket, path, userCheck);
+      Peer peer = Peer.identifyPoundProcess(socket, path, userCheck);
       if (!peer.process().equals(lastProcess)) {
         mirror.clear();
         lastProcess = peer.process();
@@ -405,7 +405,7 @@ public final class PoundLink implements AutoCloseable {
               session -> dump.end() == Dump.End.MARKER || farm.isExpired(session, config.clock()));
       for (Mirrored session : absent) {
         HttpSession unused = sent.remove(session.session().key());
-        frames.notifyDeleted(session.session().key());
+        frames.notifySessionDeleted(session.session().key());
       }
     }
     listener.onDumpComplete(dump, absent);

@@ -114,7 +114,7 @@ public final class PoundMonitor {
    * Reports a lost connection without waiting for {@link #checkReadiness}. Never blocks, and may be
    * called from any thread.
    */
-  public Readiness readinessFromConnectionOnly() {
+  public Readiness readinessBasedOnConnectionState() {
     return link.currentConnection() == null ? CONNECTING : Readiness.READY;
   }
 

@@ -39,7 +39,7 @@ final class PoundOverrides {
     this.complete = complete;
   }
 
-  private static PoundOverrides fromCompleteSetOfChanges(Map<StableComponentId, Boolean> changes) {
+  private static PoundOverrides fromUntruncatedChanges(Map<StableComponentId, Boolean> changes) {
     return new PoundOverrides(changes, /* complete= */ true);
   }
 
@@ -47,7 +47,7 @@ final class PoundOverrides {
    * Returns whether this object holds all manual poundctl changes. Returns false if the list was
    * truncated to {@link #MAX_CHANGES} entries.
    */
-  boolean isComplete() {
+  boolean containsAllChanges() {
     return complete;
   }
 
@@ -156,7 +156,7 @@ final class PoundOverrides {
               from.getInt() & HttpKey.MAX_ID);
       changes.put(label, from.get() != 0);
     }
-    return fromCompleteSetOfChanges(changes);
+    return fromUntruncatedChanges(changes);
   }
 
   /**

@@ -57,7 +57,7 @@ final class PoundPendingDeletions {
    * Returns how many session deletions were ignored because the maximum number of deletions was
    * already pending.
    */
-  long overflowCount() {
+  long deletionsIgnoredWhileFullCount() {
     return overflows;
   }
 
@@ -71,7 +71,7 @@ final class PoundPendingDeletions {
    * a service loses all its sessions at once, or if a clock step may have made Pound expire a
    * session early.
    */
-  long discardedCount() {
+  long discardedDeletionCount() {
     return discardedCount;
   }
 
@@ -100,10 +100,10 @@ final class PoundPendingDeletions {
   }
 
   /**
-   * Increments {@link #discardedCount()} for a session deletion that the caller decided not to
+   * Increments {@link #discardedDeletionCount()} for a session deletion that the caller decided not to
    * replicate, and that was therefore never pending.
    */
-  void incrementDiscardedCount() {
+  void countDiscardedDeletion() {
     discardedCount++;
   }
 
@@ -191,7 +191,7 @@ final class PoundPendingDeletions {
    * Marks all submitted but uncommitted session deletions to be submitted again, because the queue
    * that feeds the Raft log may have dropped them.
    */
-  void markAllForResubmission() {
+  void markSubmittedDeletionsForRetry() {
     pending.forEach(
         (key, entry) -> {
           if (entry.reported) {

@@ -36,13 +36,13 @@ record PoundServiceIdentity(
    * A string that identifies a service, and whose hash can serve as the service's stable ID
    * (label).
    *
-   * @param yieldsToUnnamedService true if the string describes a named service by its request
+   * @param unnamedServiceTakesPrecedence true if the string describes a named service by its request
    *     matching rules, such as URL patterns. If an unnamed service has the same rules, the stable
    *     ID refers to the unnamed service instead.
    */
-  record StableIdCandidate(String text, boolean yieldsToUnnamedService) {
+  record StableIdCandidate(String text, boolean unnamedServiceTakesPrecedence) {
     static StableIdCandidate ofNormalPrecedence(String text) {
-      return new StableIdCandidate(text, /* yieldsToUnnamedService= */ false);
+      return new StableIdCandidate(text, /* unnamedServiceTakesPrecedence= */ false);
     }
   }
 
@@ -50,7 +50,7 @@ record PoundServiceIdentity(
    * Returns the address, name and request rules combined. Only indistinguishable services have the
    * same value.
    */
-  String joinAddressNameAndRequestRules() {
+  String combinedIdentityText() {
     return address + "|" + name + "|" + requests;
   }
 
@@ -60,7 +60,7 @@ record PoundServiceIdentity(
    * because replicated records contain their hashes.
    *
    * @param ordinalAmongIdenticalServices distinguishes services on one port that have the same
-   *     {@link #joinAddressNameAndRequestRules}: 1 for the first such service, 2 for the second,
+   *     {@link #combinedIdentityText}: 1 for the first such service, 2 for the second,
    *     and so on
    */
   List<StableIdCandidate> stableIdCandidates(int ordinalAmongIdenticalServices) {
@@ -69,10 +69,10 @@ record PoundServiceIdentity(
       texts.add(StableIdCandidate.ofNormalPrecedence("name " + name));
     }
     texts.add(new StableIdCandidate("requests " + requests, !name.isEmpty()));
-    texts.add(StableIdCandidate.ofNormalPrecedence("all " + joinAddressNameAndRequestRules()));
+    texts.add(StableIdCandidate.ofNormalPrecedence("all " + combinedIdentityText()));
     texts.add(
         StableIdCandidate.ofNormalPrecedence(
-            ordinalAmongIdenticalServices + " " + joinAddressNameAndRequestRules()));
+            ordinalAmongIdenticalServices + " " + combinedIdentityText()));
     return texts;
   }
 

@@ -78,7 +78,7 @@ public final class PoundSource implements SessionSource {
   public void start(Intake to) {
     PoundConnection now = link.currentConnection();
     synchronized (lock) {
-      publisher.restartOrStopPublishing(to);
+      publisher.setIngestQueueAndResetPublishing(to);
       binding.rememberExpectedPoundProcess(
           now == null ? null : now.peer().process(), link.written());
     }
@@ -88,7 +88,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public void stop() {
     synchronized (lock) {
-      publisher.restartOrStopPublishing(null);
+      publisher.setIngestQueueAndResetPublishing(null);
       standby = null;
     }
   }
@@ -109,7 +109,7 @@ public final class PoundSource implements SessionSource {
         new StandbySessionPublisher(
             link, to, sinceMs, selectKeyScheme(to.allMembersSupportServiceLabels()), created);
     synchronized (lock) {
-      publisher.restartOrStopPublishing(null);
+      publisher.setIngestQueueAndResetPublishing(null);
       standby = next;
     }
   }
@@ -141,7 +141,7 @@ public final class PoundSource implements SessionSource {
       current = standby;
     }
     if (current != null) {
-      PoundKeyScheme now = selectKeyScheme(current.intake().allMembersSupportServiceLabels());
+      PoundKeyScheme now = selectKeyScheme(current.standbyIngestQueue().allMembersSupportServiceLabels());
       synchronized (lock) {
         current.setKeyScheme(now);
       }
@@ -151,7 +151,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public void resync() {
     synchronized (lock) {
-      publisher.onCapacityAvailable();
+      publisher.onIngestQueueCapacityAvailable();
     }
     runOnWorker(this::resyncToClusterIfDumpIsAvailable);
   }
@@ -172,14 +172,14 @@ public final class PoundSource implements SessionSource {
    * Returns false for a restarted Pound, which lacks the replicated sessions. The first call after
    * a restart also requests that those sessions be restored to the new process.
    */
-  private boolean acceptProcessOrReportRestart(PeerProcess process) {
+  private boolean checkMayPublishAndHandlePoundRestart(PeerProcess poundProcess) {
     Intake to;
     synchronized (lock) {
-      to = publisher.intake();
+      to = publisher.ingestQueue();
       if (to == null || publisher.state() == SessionChangePublisher.State.REPLACED) {
         return false;
       }
-      if (binding.checkSameProcessOrRecordRestart(process)) {
+      if (binding.checkSameProcessOrRecordRestart(poundProcess)) {
         return true;
       }
       publisher.onPoundRestarted();
@@ -188,7 +188,7 @@ public final class PoundSource implements SessionSource {
         "Farm {}: Pound was restarted (new pid {}). Replication of the farm's changes is paused"
             + " until this member has restored the sessions to the new process.",
         config.farm(),
-        process.pid());
+        poundProcess.pid());
     to.replaced();
     return false;
   }
@@ -200,7 +200,7 @@ public final class PoundSource implements SessionSource {
    */
   private void resyncToClusterIfDumpIsAvailable() {
     PoundConnection now = link.currentConnection();
-    if (now == null || !acceptProcessOrReportRestart(now.peer().process())) {
+    if (now == null || !checkMayPublishAndHandlePoundRestart(now.peer().process())) {
       return;
     }
     Dump dump = now.lastDump();
@@ -221,7 +221,7 @@ public final class PoundSource implements SessionSource {
   private PoundKeyScheme selectKeyScheme() {
     Intake to;
     synchronized (lock) {
-      to = publisher.intake();
+      to = publisher.ingestQueue();
     }
     return selectKeyScheme(to != null && to.readsLabels());
   }
@@ -278,7 +278,7 @@ public final class PoundSource implements SessionSource {
       // Enable the publishing of live session events before comparing Pound's sessions with the
       // replicated state, so that no change during the comparison is missed.
       run = publisher.startPublishingAndReturnRunId(keyScheme);
-      to = publisher.intake();
+      to = publisher.ingestQueue();
     }
     if (run == null || to == null) {
       return;
@@ -326,7 +326,7 @@ public final class PoundSource implements SessionSource {
    * tracking committed deletions. The worker thread must call this method a few times per second.
    */
   public void tick() {
-    requestSessionRewriteIfClockStepped();
+    requestRewriteToPoundAfterClockJump();
     refreshStandbyKeyScheme();
     resyncIfKeySchemeChanged();
     Intake to = ingestQueueIfPublishing();
@@ -355,7 +355,7 @@ public final class PoundSource implements SessionSource {
    * clock, because Pound would otherwise expire them early. The request is handled like a restart
    * of Pound, and is made only once per clock step.
    */
-  private void requestSessionRewriteIfClockStepped() {
+  private void requestRewriteToPoundAfterClockJump() {
     if (!link.timestampConverter().needsSessionRewriteAfterClockStep()) {
       rewriteRequestedAtError = OptionalLong.empty();
       return;
@@ -367,7 +367,7 @@ public final class PoundSource implements SessionSource {
     }
     rewriteRequestedAtError = error;
     synchronized (lock) {
-      if (publisher.intake() == null) {
+      if (publisher.ingestQueue() == null) {
         return;
       }
       publisher.onPoundRestarted();
@@ -442,7 +442,7 @@ public final class PoundSource implements SessionSource {
     }
     synchronized (lock) {
       return publisher.state() == SessionChangePublisher.State.REPORTING
-          ? publisher.intake()
+          ? publisher.ingestQueue()
           : null;
     }
   }
@@ -505,7 +505,7 @@ public final class PoundSource implements SessionSource {
   private final class PoundEventListener implements PoundLinkListener {
     @Override
     public void onConnected(PeerProcess process) {
-      boolean unused = acceptProcessOrReportRestart(process);
+      boolean unused = checkMayPublishAndHandlePoundRestart(process);
       runOnWorker(PoundSource.this::refreshStandbyKeyScheme);
     }
 

@@ -93,7 +93,7 @@ public final class PoundTimestampConverter {
    * rewriting a Pound that serves traffic.
    */
   public boolean needsSessionRewriteAfterClockStep() {
-    return forwardClockJumpMsOrZeroIfSmall() > 0;
+    return significantForwardClockJumpMs() > 0;
   }
 
   /**
@@ -102,10 +102,10 @@ public final class PoundTimestampConverter {
    * step. Small steps are ignored; see {@link #needsSessionRewriteAfterClockStep}.
    */
   public HttpSession subtractClockJumpFromLastAccess(HttpSession session) {
-    return shiftLastAccess(session, -forwardClockJumpMsOrZeroIfSmall());
+    return shiftLastAccess(session, -significantForwardClockJumpMs());
   }
 
-  private long forwardClockJumpMsOrZeroIfSmall() {
+  private long significantForwardClockJumpMs() {
     long stepMs = forwardClockJumpMsSinceSessionsWritten();
     PoundFarm known = stepMs == 0 ? null : farm.farm();
     return known != null && stepMs > known.shortestTtlMs() / 4 ? stepMs : 0;

@@ -68,7 +68,7 @@ final class SessionChangePublisher {
    *
    * @param ingestQueue the ingest queue to publish to, or null to stop
    */
-  void restartOrStopPublishing(@Nullable Intake ingestQueue) {
+  void setIngestQueueAndResetPublishing(@Nullable Intake ingestQueue) {
     runId++;
     if (ingestQueue != null && ingestQueue != lastIntake) {
       skippingExistingSessions = config.adopt() == Adopt.NEVER;
@@ -91,11 +91,11 @@ final class SessionChangePublisher {
    * overflow may have dropped session deletions, so all uncommitted deletions are marked for
    * resubmission.
    */
-  void onCapacityAvailable() {
+  void onIngestQueueCapacityAvailable() {
     if (state == State.OVERFLOWED) {
       state = State.WAITING;
     }
-    delayedDeletes.markAllForResubmission();
+    delayedDeletes.markSubmittedDeletionsForRetry();
   }
 
   /**
@@ -103,7 +103,7 @@ final class SessionChangePublisher {
    * all of Pound's sessions with the replicated state.
    *
    * @param newKeyScheme converts Pound's session keys to the keys of replicated sessions
-   * @return a token with which the caller can later check that {@link #restartOrStopPublishing} has
+   * @return a token with which the caller can later check that {@link #setIngestQueueAndResetPublishing} has
    *     not been called; null if replication is stopped, the ingest queue is full or Pound was
    *     restarted
    */
@@ -128,7 +128,7 @@ final class SessionChangePublisher {
    * Returns whether publishing is active and has not been restarted since the given run began.
    *
    * @param expectedRunId the run ID that {@link #startPublishingAndReturnRunId} returned; each
-   *     {@link #restartOrStopPublishing} invalidates earlier IDs
+   *     {@link #setIngestQueueAndResetPublishing} invalidates earlier IDs
    */
   boolean isStillPublishingWithRunId(long expectedRunId) {
     return runId == expectedRunId && state == State.REPORTING;
@@ -138,7 +138,7 @@ final class SessionChangePublisher {
     return state;
   }
 
-  @Nullable Intake intake() {
+  @Nullable Intake ingestQueue() {
     return intake;
   }
 
@@ -167,11 +167,11 @@ final class SessionChangePublisher {
     if (!newer) {
       session.setLastVersionSubmittedToCluster(replicatedVersion);
     } else if (!link.farm().isExpired(now, config.clock())) {
-      publishExistingSessionUnlessSkipped(session, replicatedVersion);
+      publishExistingSessionIfAdoptSettingAllows(session, replicatedVersion);
     }
   }
 
-  private void publishExistingSessionUnlessSkipped(
+  private void publishExistingSessionIfAdoptSettingAllows(
       Mirrored session, @Nullable HttpSession replicatedVersion) {
     if (skippingExistingSessions) {
       session.setVersionSkippedByLeader(session.session());
@@ -410,8 +410,8 @@ final class SessionChangePublisher {
         expired,
         delayedDeletes.size(),
         config.maxSessions(),
-        delayedDeletes.overflowCount(),
+        delayedDeletes.deletionsIgnoredWhileFullCount(),
         delayedDeletes.cancelledCount(),
-        delayedDeletes.discardedCount());
+        delayedDeletes.discardedDeletionCount());
   }
 }

@@ -40,7 +40,7 @@ final class StandbySessionPublisher {
     this.created = created;
   }
 
-  StandbyIntake intake() {
+  StandbyIntake standbyIngestQueue() {
     return intake;
   }
 

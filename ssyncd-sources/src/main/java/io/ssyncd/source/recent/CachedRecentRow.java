@@ -53,7 +53,7 @@ final class CachedRecentRow {
    * Records that this row is the kernel's copy of the replicated {@code entry}. The row's timestamp
    * is the time at which the row was written, not the time of the client's last packet.
    */
-  void markRestoredAndTimestampedAtRestore(RecentEntry entry) {
+  void markRestoredWithWriteTimeAsTimestamp(RecentEntry entry) {
     written = entry;
     writtenUntil = row.lastSeen();
     hasWriteTimestamp = true;

@@ -113,7 +113,7 @@ final class ConntrackEvents {
    * Returns whether conntrack is running, is past its startup period, and has never reported a
    * flow.
    */
-  synchronized boolean isRunningWithoutEvents() {
+  synchronized boolean isRunningButHasNeverReportedEvent() {
     Supervisor run = current;
     return run != null
         && !receivedEvent
@@ -164,8 +164,8 @@ final class ConntrackEvents {
       }
     }
 
-    private synchronized boolean setCurrentProcessAndCheckNotStopping(ConntrackProcess started) {
-      current = started;
+    private synchronized boolean setCurrentProcessAndCheckNotStopping(ConntrackProcess startedProcess) {
+      current = startedProcess;
       return !stopRequested;
     }
 

@@ -224,9 +224,9 @@ public final class JiffiesClock {
       JiffiesReader.Reading next = reader.read();
       result.addReading(next);
       if (i < READINGS / 2) {
-        beginOfFirstHalf = Math.min(beginOfFirstHalf, result.estimateNanoTimeAtBaseJiffies(next));
+        beginOfFirstHalf = Math.min(beginOfFirstHalf, result.estimateNanoTimeOfFirstCalibrationTick(next));
       } else {
-        beginOfSecondHalf = Math.min(beginOfSecondHalf, result.estimateNanoTimeAtBaseJiffies(next));
+        beginOfSecondHalf = Math.min(beginOfSecondHalf, result.estimateNanoTimeOfFirstCalibrationTick(next));
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
         // A new tick started between the previous reading of the jiffies counter and this one. The
@@ -286,7 +286,7 @@ public final class JiffiesClock {
     void addReading(JiffiesReader.Reading reading) {
       observed = reading.jiffies();
       observedNanos = System.nanoTime();
-      long begin = estimateNanoTimeAtBaseJiffies(reading);
+      long begin = estimateNanoTimeOfFirstCalibrationTick(reading);
       if (begin - baseNanos < 0) {
         baseNanos = begin;
       }
@@ -297,7 +297,7 @@ public final class JiffiesClock {
      * baseJiffies}, its value at the start of the calibration. The estimate can be too late but
      * never too early.
      */
-    private long estimateNanoTimeAtBaseJiffies(JiffiesReader.Reading reading) {
+    private long estimateNanoTimeOfFirstCalibrationTick(JiffiesReader.Reading reading) {
       return reading.sampledAtNanos() - width.since(reading.jiffies(), baseJiffies) * tick;
     }
 
@@ -310,7 +310,7 @@ public final class JiffiesClock {
         // reading also looks late if this thread is descheduled during the read.
         for (int i = 0; i < CONFIRM_READINGS; i++) {
           JiffiesReader.Reading reading = reader.read();
-          long late = estimateNanoTimeAtBaseJiffies(reading) - baseNanos;
+          long late = estimateNanoTimeOfFirstCalibrationTick(reading) - baseNanos;
           addReading(reading);
           if (late <= tick + MAX_LAG_NANOS) {
             inTimeNanos = observedNanos;

@@ -88,8 +88,8 @@ public final class JiffiesMoment {
     return toClampedWallMs(wallNanos - sinceTickNanos - ticks * tickNanos + tickNanos / 2);
   }
 
-  private long toClampedWallMs(long nanos) {
-    return Math.floorDiv(Math.max(0, Math.min(nanos, wallNanos)), NANOS_PER_MILLI);
+  private long toClampedWallMs(long epochNanos) {
+    return Math.floorDiv(Math.max(0, Math.min(epochNanos, wallNanos)), NANOS_PER_MILLI);
   }
 
   /**

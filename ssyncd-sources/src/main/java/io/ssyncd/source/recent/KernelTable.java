@@ -90,7 +90,7 @@ public final class KernelTable {
    * @return the addresses of the rows that had already disappeared from the table before its
    *     destruction
    */
-  List<RecentAddress> clearCacheAndReturnDeletedRowAddresses() {
+  List<RecentAddress> clearCacheAndReturnAlreadyMissingAddresses() {
     List<RecentAddress> before = new ArrayList<>();
     for (CachedRecentRow known : rows.values()) {
       if (known.missedScans > 0) {
@@ -167,7 +167,7 @@ public final class KernelTable {
    */
   public void stamped(RecentRow row, RecentEntry entry) {
     CachedRecentRow known = new CachedRecentRow(row, null, 0);
-    known.markRestoredAndTimestampedAtRestore(entry);
+    known.markRestoredWithWriteTimeAsTimestamp(entry);
     rows.put(row.address(), known);
   }
 

@@ -50,16 +50,16 @@ final class MissingConntrackEventsCheck {
   }
 
   /** Updates the warning after a polling round that found the given number of new clients. */
-  void onScanComplete(int newClients, long now) {
+  void onScanComplete(int newClientCount, long nowNanos) {
     if (!runningWithoutEvents.getAsBoolean()) {
       clients = 0;
       health.clear(CODE);
-    } else if (newClients > 0) {
-      firstClientNanos = clients == 0 ? now : firstClientNanos;
-      clients = Math.min(MIN_CLIENTS, clients + newClients);
+    } else if (newClientCount > 0) {
+      firstClientNanos = clients == 0 ? nowNanos : firstClientNanos;
+      clients = Math.min(MIN_CLIENTS, clients + newClientCount);
       if (areEventsDisabled()) {
         warnAboutMissingEvents("net.netfilter.nf_conntrack_events is 0");
-      } else if (clients == MIN_CLIENTS && now - firstClientNanos >= MIN_DURATION_NANOS) {
+      } else if (clients == MIN_CLIENTS && nowNanos - firstClientNanos >= MIN_DURATION_NANOS) {
         warnAboutMissingEvents(
             "no rule on this host uses conntrack, or this host drops the clients' packets");
       }

@@ -41,7 +41,7 @@ final class RecentChangeDetector {
    * @param addressesDeletedBeforeDestruction the addresses of those rows. It must not include rows
    *     that vanished only through the table's destruction, because ssyncd restores those.
    */
-  static void publishDeletionsBeforeTableDestruction(
+  static void publishDeletionsThatPrecededTableDestruction(
       KernelTable table, List<RecentAddress> addressesDeletedBeforeDestruction, Reporter reporter) {
     for (RecentAddress address : addressesDeletedBeforeDestruction) {
       if (!reporter.delete(new RecentKey(table.name(), address.toBytes()))) {
@@ -51,7 +51,7 @@ final class RecentChangeDetector {
   }
 
   /** Returns whether the jiffies clock was read successfully while this scan was processed. */
-  boolean wasJiffiesClockRead() {
+  boolean hasJiffiesClockReading() {
     return moment != null;
   }
 
@@ -85,7 +85,7 @@ final class RecentChangeDetector {
       if (row.ttl() == 0 && replicatedRecord instanceof RecentEntry entry && !same) {
         // The row's IP TTL is 0, so the row was not created by a packet. An operator, or this
         // daemon before a restart, wrote it through /proc.
-        cacheRow(row).markRestoredAndTimestampedAtRestore(entry);
+        cacheRow(row).markRestoredWithWriteTimeAsTimestamp(entry);
         continue;
       }
       RecentEntry entry = toEntry(known, row);
@@ -118,7 +118,7 @@ final class RecentChangeDetector {
     long droppedMs =
         Math.max(
             reporter.table().droppedAtMs(entry.key()).orElse(Long.MIN_VALUE),
-            reporter.table().dropWatermarkMs(entry.key().scope()).orElse(Long.MIN_VALUE));
+            reporter.table().clearedOrPurgedAtMs(entry.key().scope()).orElse(Long.MIN_VALUE));
     return droppedMs != Long.MIN_VALUE
         && entry.lastSeenMs() + readJiffiesClockOnce().tickMs() + 1 < droppedMs;
   }
@@ -166,7 +166,7 @@ final class RecentChangeDetector {
    * @return whether any row was submitted
    * @throws IOException if timestamps cannot be converted
    */
-  boolean publishStandbyChanges() throws IOException, InterruptedException {
+  boolean publishRowsChangedByTrafficOnStandby() throws IOException, InterruptedException {
     if (scan.isComplete() && !table.isTruth()) {
       scan.missingRows().forEach(gone -> table.rows.remove(gone.row.address()));
     }

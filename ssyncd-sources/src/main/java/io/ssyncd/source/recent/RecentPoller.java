@@ -211,7 +211,7 @@ final class RecentPoller implements Runnable {
       expiry.deleteExpiredIfDue(scannedTables, System.nanoTime());
     }
     reporter.confirm();
-    writeBackWanted |= tableTracker.consumeNewTableNeedsRestoreFlag();
+    writeBackWanted |= tableTracker.checkAndClearRestoreNeeded();
     if (writeBackWanted && writeBack.request(System.nanoTime())) {
       writeBackWanted = false;
       reporter.replaced();
@@ -325,7 +325,7 @@ final class RecentPoller implements Runnable {
     try {
       boolean changed;
       if (reporter.isStandby()) {
-        changed = changes.publishStandbyChanges();
+        changed = changes.publishRowsChangedByTrafficOnStandby();
         scannedTables.add(table.name());
       } else if (compareWithReplicatedState) {
         changed =
@@ -336,7 +336,7 @@ final class RecentPoller implements Runnable {
         changed = changes.publishChangesSinceLastScan();
       }
       newClients += changes.newClientCount();
-      if (changes.wasJiffiesClockRead()) {
+      if (changes.hasJiffiesClockReading()) {
         health.clear(WarningCatalogue.JIFFIES_CLOCK.code());
       }
       return changed;
@@ -354,8 +354,8 @@ final class RecentPoller implements Runnable {
    */
   private void onTableRecreated(KernelTable table) {
     int rows = table.knownRows();
-    List<RecentAddress> before = table.clearCacheAndReturnDeletedRowAddresses();
-    RecentChangeDetector.publishDeletionsBeforeTableDestruction(table, before, reporter);
+    List<RecentAddress> before = table.clearCacheAndReturnAlreadyMissingAddresses();
+    RecentChangeDetector.publishDeletionsThatPrecededTableDestruction(table, before, reporter);
     if (rows > before.size()) {
       String text =
           "The xt_recent table "

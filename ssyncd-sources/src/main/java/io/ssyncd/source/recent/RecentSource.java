@@ -45,7 +45,7 @@ public final class RecentSource implements SessionSource {
     this.newFlows = new ConntrackEvents(tables.config().conntrack(), health);
     this.conntrackCheck =
         new MissingConntrackEventsCheck(
-            newFlows::isRunningWithoutEvents, health, MissingConntrackEventsCheck.EVENTS_SYSCTL);
+            newFlows::isRunningButHasNeverReportedEvent, health, MissingConntrackEventsCheck.EVENTS_SYSCTL);
   }
 
   @Override

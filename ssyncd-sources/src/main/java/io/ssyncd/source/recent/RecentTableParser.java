@@ -160,18 +160,18 @@ public final class RecentTableParser {
     }
     row.address = address;
     if (!cursor.consumeLiteral(TTL)
-        || !cursor.parseNumber()
+        || !cursor.tryParseUnsignedDecimal()
         || cursor.value < 0
         || cursor.value > 255) {
       return "expected ttl: with a value from 0 to 255";
     }
     row.ttl = (int) cursor.value;
-    if (!cursor.consumeLiteral(LAST_SEEN) || !cursor.parseNumber()) {
+    if (!cursor.consumeLiteral(LAST_SEEN) || !cursor.tryParseUnsignedDecimal()) {
       return "expected last_seen: with a number";
     }
     long lastSeen = cursor.value;
     if (!cursor.consumeLiteral(OLDEST)
-        || !cursor.parseNumber()
+        || !cursor.tryParseUnsignedDecimal()
         || cursor.value < 0
         || cursor.value > 65_536) {
       return "expected oldest_pkt: with a value from 0 to 65536";
@@ -184,7 +184,7 @@ public final class RecentTableParser {
       int nextRingSlot, long lastSeen) {
     byte[] separator = SPACE;
     do {
-      if (!cursor.consumeLiteral(separator) || !cursor.parseNumber()) {
+      if (!cursor.consumeLiteral(separator) || !cursor.tryParseUnsignedDecimal()) {
         return "a timestamp is missing or is not a 64-bit number";
       }
       if (!row.addTimestamp(cursor.value)) {

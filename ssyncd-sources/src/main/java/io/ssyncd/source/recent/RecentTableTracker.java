@@ -79,7 +79,7 @@ final class RecentTableTracker {
    * Returns whether a new xt_recent table has appeared since the previous call, so that the
    * replicated entries must be written to it. Resets the flag.
    */
-  boolean consumeNewTableNeedsRestoreFlag() {
+  boolean checkAndClearRestoreNeeded() {
     boolean appeared = restoreNeeded;
     restoreNeeded = false;
     return appeared;
@@ -127,8 +127,8 @@ final class RecentTableTracker {
       table.lock().lock();
       try {
         int rows = table.knownRows();
-        List<RecentAddress> before = table.clearCacheAndReturnDeletedRowAddresses();
-        RecentChangeDetector.publishDeletionsBeforeTableDestruction(table, before, reporter);
+        List<RecentAddress> before = table.clearCacheAndReturnAlreadyMissingAddresses();
+        RecentChangeDetector.publishDeletionsThatPrecededTableDestruction(table, before, reporter);
         log.warn(
             "The xt_recent table {} has disappeared. Its {} entries stay in the replicated state.",
             name,

@@ -16,7 +16,7 @@ final class RowCursor {
    */
   int position;
 
-  /** The number that {@link #parseNumber} read, unsigned. */
+  /** The number that {@link #tryParseUnsignedDecimal} read, unsigned. */
   long value;
 
   void reset(byte[] bytes, int from, int to) {
@@ -40,7 +40,7 @@ final class RowCursor {
   }
 
   /** Reads an unsigned decimal number of up to 64 bits. */
-  boolean parseNumber() {
+  boolean tryParseUnsignedDecimal() {
     int start = position;
     long number = 0;
     while (position < end && bytes[position] >= '0' && bytes[position] <= '9') {
@@ -77,7 +77,7 @@ final class RowCursor {
         return null;
       }
       int start = position;
-      if (!parseNumber() || value < 0 || value > 255 || position - start > 3) {
+      if (!tryParseUnsignedDecimal() || value < 0 || value > 255 || position - start > 3) {
         return null;
       }
       address = address << 8 | value;

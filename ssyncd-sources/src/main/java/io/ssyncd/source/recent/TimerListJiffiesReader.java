@@ -130,7 +130,7 @@ final class TimerListJiffiesReader implements JiffiesReader {
         text.subSequence(from, text.length()).toString().getBytes(StandardCharsets.ISO_8859_1);
     RowCursor cursor = new RowCursor();
     cursor.reset(digits, 0, digits.length);
-    if (!cursor.parseNumber()) {
+    if (!cursor.tryParseUnsignedDecimal()) {
       throw new IOException("expected a number in this line of " + file + ": " + text);
     }
     return cursor.value;

@@ -41,7 +41,7 @@ class FlowKeysTest {
   }
 
   @Test
-  void derivesNoMapKeyFromFlowIfKeyTypeDoesNotMatchTheFlow() {
+  void derivesNoMapKeyFromConnectionIfKeyTypeIsIncompatible() {
     assertThat(keys(IPV6_ADDR)).isEmpty();
     assertThat(keys(IPV4_ADDR, ETHER_ADDR)).isEmpty();
     assertThat(keys(INET_SERVICE)).isEmpty();

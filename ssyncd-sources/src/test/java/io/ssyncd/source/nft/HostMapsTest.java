@@ -61,9 +61,9 @@ class HostMapsTest {
     try (NetworkNamespace namespace = NetworkNamespace.create()) {
       namespace.run("nft", "add table ip shop; add set ip shop clients { type ipv4_addr; }");
       List<String> enter = List.of("ip", "netns", "exec", namespace.name());
-      assertThat(runProbe(enter, "-Dsome=thing").assertSuccess().out())
+      assertThat(runProbe(enter, "-Dsome=thing").assertSuccess().stdout())
           .isEqualTo("NetlinkMaps 1\nnetlink\n");
-      assertThat(runProbe(enter, "-Djffi.extract.dir=/proc/sys").assertSuccess().out())
+      assertThat(runProbe(enter, "-Djffi.extract.dir=/proc/sys").assertSuccess().stdout())
           .startsWith("NftProgramMaps 1\n")
           .doesNotContain("netlink");
     }
@@ -73,9 +73,9 @@ class HostMapsTest {
   void reportsMissingCapNetAdmin() {
     ExternalCommand.Result result =
         runProbe(List.of("setpriv", "--bounding-set", "-net_admin"), "-Dsome=thing", "events");
-    assertThat(result.exit()).isNotZero();
-    assertThat(result.out()).contains("EPERM");
-    assertThat(result.err()).contains("nftables: ", "CAP_NET_ADMIN");
+    assertThat(result.exitCode()).isNotZero();
+    assertThat(result.stdout()).contains("EPERM");
+    assertThat(result.stderr()).contains("nftables: ", "CAP_NET_ADMIN");
   }
 
   private static ExternalCommand.Result runProbe(

@@ -375,7 +375,7 @@ class KernelMapsTest {
 
   @ParameterizedTest
   @EnumSource
-  void writesListsAndLooksUpALargeBatch(NftAccessMethod accessMethod) throws Exception {
+  void largeBatchOfElementsCanBeWrittenAndReadBack(NftAccessMethod accessMethod) throws Exception {
     try (NftMaps maps = accessMethod.open(namespace)) {
       MapShape map = createClientsMap(maps, "flags timeout; timeout 1h;");
       long now = System.currentTimeMillis();

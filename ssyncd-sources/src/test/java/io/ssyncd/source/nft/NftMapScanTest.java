@@ -51,7 +51,7 @@ class NftMapScanTest {
     kernel.remove(MAP, GONE);
     kernel.remove(MAP, FRESH);
 
-    assertThat(new NftMapScan(map, 0, () -> false).lookUpExpiringElements(kernel)).isTrue();
+    assertThat(new NftMapScan(map, 0, () -> false).lookUpElementsThatExpireSoon(kernel)).isTrue();
     assertThat(intake.offeredMutations()).hasSize(2);
     assertThat(map.isElementKnown(OLD)).isTrue();
     assertThat(map.keysNotSeenInThisScan(9, Long.MAX_VALUE)).containsExactly(FRESH);
@@ -65,7 +65,7 @@ class NftMapScanTest {
   void expiryCheckOfARecreatedMapDeletesNothing() throws IOException {
     kernel.createMap(MAP, 0);
 
-    assertThat(new NftMapScan(map, 0, () -> false).lookUpExpiringElements(kernel)).isFalse();
+    assertThat(new NftMapScan(map, 0, () -> false).lookUpElementsThatExpireSoon(kernel)).isFalse();
     assertThat(intake.offeredMutations()).isEmpty();
   }
 

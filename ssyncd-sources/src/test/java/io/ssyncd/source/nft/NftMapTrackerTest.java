@@ -95,7 +95,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void throttlesExpiryUpdatesButReportsTheLastOne() {
+  void rateLimitsExpiryUpdatesButReplicatesTheFinalExpiry() {
     poll(ONE, LIFE);
     int reportedCount = 0;
     for (int second = 0; second < 60; second++) {

@@ -226,7 +226,7 @@ class NftSourceKernelTest {
   }
 
   @Test
-  void flushDeletesRecordsButRulesetReloadTriggersRestore() throws Exception {
+  void replicatedElementsSurviveRulesetReloadButNotMapFlush() throws Exception {
     write(0, 10_000, 100_000);
     start();
     await().atMost(AWAIT_TIMEOUT).until(() -> replicatedCount() == 10_000);

@@ -258,7 +258,7 @@ class NftSourceTest {
    * kernel.
    */
   @Test
-  void expiredRecordIsDeletedUnlessItsElementExists() {
+  void deletesExpiredElementFromClusterUnlessKernelStillHasIt() {
     long overMs = System.currentTimeMillis() - NftExpirySweep.GRACE_MS - 1_000;
     for (int i = 0; i < 2; i++) {
       Element element = new Element(client(i), ONE, 0, overMs);

@@ -36,13 +36,13 @@ class TableRulesTest {
       for (NftMaps maps : List.of(netlink, program)) {
         Set<InetAddress> backends =
             maps == netlink ? Set.of(InetAddress.getByName("2001:db8::1")) : Set.of();
-        assertThat(maps.rules("inet shop"))
+        assertThat(maps.summarizeActiveRules("inet shop"))
             .contains(new TableRules(Set.of("used"), false, true, backends, true, Set.of("empty")));
-        assertThat(maps.rules("inet other").orElseThrow().snat()).isFalse();
+        assertThat(maps.summarizeActiveRules("inet other").orElseThrow().hasSnatRule()).isFalse();
       }
       host.run("nft", "add table inet shop { flags dormant; }");
       for (NftMaps maps : List.of(netlink, program)) {
-        assertThat(maps.rules("inet shop").orElseThrow().usedMaps()).isEmpty();
+        assertThat(maps.summarizeActiveRules("inet shop").orElseThrow().usedMaps()).isEmpty();
       }
     }
   }

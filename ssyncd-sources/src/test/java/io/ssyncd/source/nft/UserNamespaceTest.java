@@ -31,7 +31,7 @@ class UserNamespaceTest {
     public static void main(String... args) throws Exception {
       try (NetlinkSocket events = new NetlinkSocket();
           NftMaps maps = new NetlinkMaps()) {
-        events.joinGroup(NFNLGRP_NFTABLES, 4 * 1024 * 1024);
+        events.joinMulticastGroup(NFNLGRP_NFTABLES, 4 * 1024 * 1024);
         String rules =
             "add table ip shop; add map ip shop clients { type ipv4_addr : mark; timeout 2m; }";
         ExternalCommand.run(List.of("nft", rules)).assertSuccess();
@@ -53,7 +53,7 @@ class UserNamespaceTest {
   @Test
   void netfilterEventsAndLargeMapWritesWorkInsideUserNamespace() {
     assumeTrue(
-        ExternalCommand.run(List.of("unshare", "-Urn", "true")).exit() == 0, "user namespaces");
+        ExternalCommand.run(List.of("unshare", "-Urn", "true")).exitCode() == 0, "user namespaces");
     String java = ProcessHandle.current().info().command().orElseThrow();
     String classPath = System.getProperty("java.class.path");
 
@@ -61,6 +61,6 @@ class UserNamespaceTest {
         ExternalCommand.run(
             List.of("unshare", "-Urn", java, "-cp", classPath, Container.class.getName()));
 
-    assertThat(result.assertSuccess().out()).isEqualTo(ELEMENTS + "\n");
+    assertThat(result.assertSuccess().stdout()).isEqualTo(ELEMENTS + "\n");
   }
 }

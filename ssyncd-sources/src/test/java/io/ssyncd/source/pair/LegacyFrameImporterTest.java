@@ -142,7 +142,7 @@ class LegacyFrameImporterTest {
     }
     importer.onFrame(new PairFrame.FarmCleared("f1"), true);
     assertThat(sessions()).isEqualTo(10);
-    assertThat(importer.clearFrameCount()).isEqualTo(1);
+    assertThat(importer.receivedClearFrameCount()).isEqualTo(1);
   }
 
   @Test
@@ -272,7 +272,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void correctsImportedTimestampsWhenMasterReportsNewClient() throws Exception {
+  void correctsImportedTimestampsOnceLiveUpdateRevealsMastersClock() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
     importer.onFrame(new PairFrame.Entry(client(2), 64, 1, counter - 10 * HZ), false);
@@ -337,7 +337,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void timestampRingsAreOrderedOldestFirst() {
+  void ordersPacketTimestampsOfAnEntryOldestFirst() {
     assertThat(RecentEntryImporter.orderTimestampsOldestFirst(new long[] {7, 5, 6}, 1))
         .containsExactly(5, 6, 7);
     assertThat(RecentEntryImporter.orderTimestampsOldestFirst(new long[] {5, 6, 7}, 3))
@@ -401,7 +401,7 @@ class LegacyFrameImporterTest {
    * in the meantime.
    */
   @Test
-  void cancelsPendingDeletionWhenClusterRefreshesTheRecord() throws Exception {
+  void ignoresLegacyMastersDeletionIfClientUsesTheNewCluster() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     for (String key : new String[] {"used", "unused", "other"}) {
       receiveSession(0, key, T0);

@@ -44,7 +44,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void earlyPollIsNotDelayedByBatching() {
+  void requestedEarlyPollDoesNotWaitForOtherTables() {
     recordUnchangedPolls("A", 100_000);
     schedule.hint(5 * MS);
     assertThat(schedule.idle(Set.of("A"), 5 * MS, 1000 * MS)).isEqualTo(10 * MS);
@@ -153,7 +153,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void statisticsDescribeTheMostExpensiveTable() {
+  void reportsPollDurationAndIntervalOfTheSlowestTable() {
     recordUnchangedPolls("small", 20_000);
     recordUnchangedPolls("large", 300 * MS);
     assertThat(schedule.pace()).isEqualTo(new PollSchedule.Pace(300 * MS, 10_000 * MS));

@@ -103,12 +103,12 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void emptySessionDumpShowsThatPoundHasStoppedSendingEvents() throws IOException {
+  void concludesThatPoundSendsNoEventsIfDumpLacksEvenTheTestSession() throws IOException {
     assertThat(runDumpToCompletion().liveness()).isEqualTo(Dump.Liveness.DEAF);
   }
 
   @Test
-  void outdatedProbeDoesNotProveThatPoundIsAlive() throws IOException {
+  void testSessionOfEarlierDumpDoesNotProveThatPoundIsAlive() throws IOException {
     dump.onCanarySessionReported(OLDER);
     Dump done = runDumpToCompletion();
     assertThat(done.liveness()).isEqualTo(Dump.Liveness.UNPROVEN);

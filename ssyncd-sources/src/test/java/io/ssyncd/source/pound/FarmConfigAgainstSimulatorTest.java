@@ -38,7 +38,7 @@ class FarmConfigAgainstSimulatorTest {
   }
 
   @Test
-  void parsersAgreeOnRandomFarms() throws Exception {
+  void parsesRandomConfigurationsLikeThePoundSimulator() throws Exception {
     Random random = Seed.random();
     for (int round = 0; round < 300; round++) {
       Farm farm = new Farm("f1", randomList(random, 4, l -> listener(random)), services(random, 2));

@@ -106,7 +106,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void lastAccessTimeIsAtLeastOneSecond() throws Exception {
+  void clampsLastAccessTimeToAtLeastOneSecondAfterUnixEpoch() throws Exception {
     for (long lastAccessMs : new long[] {Long.MIN_VALUE, -1, 0, 999, 1000, 1999}) {
       HttpSession session =
           new HttpSession(

@@ -17,7 +17,7 @@ class PeerProcessTest {
     assertThat(other).isNotEqualTo(first);
     child.destroyForcibly().waitFor();
     assertThat(PeerProcess.findRunning(child.pid())).isEmpty();
-    assertThat(other.configReadTimeMs()).isEmpty();
+    assertThat(other.estimateWhenPoundReadConfigMs()).isEmpty();
   }
 
   @Test
@@ -25,7 +25,7 @@ class PeerProcessTest {
     ProcessHandle self = ProcessHandle.current();
     Instant start = self.info().startInstant().orElseThrow();
     long configured =
-        PeerProcess.findRunning(self.pid()).orElseThrow().configReadTimeMs().orElseThrow();
+        PeerProcess.findRunning(self.pid()).orElseThrow().estimateWhenPoundReadConfigMs().orElseThrow();
     // Allow about one second, because the JDK truncates the boot time to whole seconds.
     assertThat(configured).isBetween(start.toEpochMilli() - 1100, start.toEpochMilli() + 1100);
   }
@@ -49,7 +49,7 @@ class PeerProcessTest {
     try {
       PeerProcess parent = PeerProcess.findRunning(monitor.pid()).orElseThrow();
       org.awaitility.Awaitility.await()
-          .until(() -> System.currentTimeMillis() - parent.configReadTimeMs().orElseThrow() > 100);
+          .until(() -> System.currentTimeMillis() - parent.estimateWhenPoundReadConfigMs().orElseThrow() > 100);
       monitor.getOutputStream().write('\n');
       monitor.getOutputStream().flush();
       assertThat(monitor.getInputStream().read()).isPositive();

@@ -37,7 +37,7 @@ class PoundPendingDeletionsTest {
     assertThat(held.dueKeys(1000)).isEmpty();
     assertThat(held.unsubmittedDeletionCount(Mirror.ServiceId.of(key(0, "a")))).isZero();
     assertThat(held.submittedButUncommittedKeys()).containsExactly(key(0, "a"));
-    held.markAllForResubmission();
+    held.markSubmittedDeletionsForRetry();
     assertThat(held.dueKeys(1000)).containsExactly(key(0, "a"));
     held.markDeletionSubmitted(key(0, "a"));
     held.markCommitted(key(0, "a"));
@@ -51,7 +51,7 @@ class PoundPendingDeletionsTest {
     assertThat(held.add(key(0, "c"), 0L, 1)).isTrue();
     assertThat(held.add(key(0, "d"), 0L, 1)).isFalse();
     assertThat(held.add(key(0, "a"), 0L, 1)).isTrue();
-    assertThat(held.overflowCount()).isEqualTo(1);
+    assertThat(held.deletionsIgnoredWhileFullCount()).isEqualTo(1);
     assertThat(held.size()).isEqualTo(3);
   }
 
@@ -64,7 +64,7 @@ class PoundPendingDeletionsTest {
     Mirror.ServiceId service = Mirror.ServiceId.of(key(0, "a"));
     assertThat(held.backendsOfDeletedSessions(service)).containsExactly(0L, 1L);
     held.discardUnsubmittedDeletions(service);
-    assertThat(held.discardedCount()).isEqualTo(1);
+    assertThat(held.discardedDeletionCount()).isEqualTo(1);
     assertThat(held.unsubmittedDeletionCount(service)).isZero();
     assertThat(held.backendsOfDeletedSessions(service)).isEmpty();
     assertThat(held.dueKeys(1)).containsExactly(key(1, "b"));
@@ -72,7 +72,7 @@ class PoundPendingDeletionsTest {
   }
 
   @Test
-  void returningSessionCancelsItsDeletion() {
+  void cancelledDeletionNeverBecomesDue() {
     held.add(key(0, "a"), 0L, 1);
     held.cancel(key(0, "a"));
     held.cancel(key(0, "never-deleted"));

@@ -11,7 +11,7 @@ class PoundRestartDetectorTest {
   private final PoundRestartDetector binding = new PoundRestartDetector();
 
   @Test
-  void acceptsOnlyThePoundProcessThatReceivedTheRestoredSessions() {
+  void reportsRestartUnlessSameProcessReceivedTheRestoredSessions() {
     binding.rememberExpectedPoundProcess(FIRST, FIRST);
     assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isTrue();
     assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isFalse();
@@ -20,25 +20,25 @@ class PoundRestartDetectorTest {
   }
 
   @Test
-  void rejectsPoundProcessStartedAfterSessionsWereRestored() {
+  void reportsRestartIfPoundStartedAfterSessionsWereRestored() {
     binding.rememberExpectedPoundProcess(SECOND, FIRST);
     assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isFalse();
   }
 
   @Test
-  void acceptsRunningPoundProcessIfNoSessionsWereRestored() {
+  void reportsNoRestartForSameProcessEvenIfNoSessionsWereRestored() {
     binding.rememberExpectedPoundProcess(FIRST, null);
     assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isTrue();
   }
 
   @Test
-  void rejectsPoundThatConnectsOnlyAfterReplicationStarts() {
+  void reportsRestartIfPoundFirstConnectsAfterReplicationStarts() {
     binding.rememberExpectedPoundProcess(null, null);
     assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isFalse();
   }
 
   @Test
-  void acceptsRestartedPoundOnSecondAttemptEvenIfSessionRestoreFailed() {
+  void reportsRestartOnlyOnceEvenIfSessionRestoreFails() {
     binding.rememberExpectedPoundProcess(FIRST, FIRST);
     assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isFalse();
     // the write to the second process failed, and the node continues anyway

@@ -27,7 +27,7 @@ class SentSessionsTest {
   }
 
   @Test
-  void expiredSessionsDoNotAccumulateWithoutADump() {
+  void forgetsExpiredSessionsEvenIfPoundSendsNoDump() {
     reported.put(session(-1, 0), 1);
     for (nowMs = 0; nowMs < 100_000; nowMs++) {
       sent.add(List.of(session(nowMs, nowMs)));
@@ -40,7 +40,7 @@ class SentSessionsTest {
   }
 
   @Test
-  void removalKeepsSessionThatIsResentConcurrently() {
+  void keepsSessionThatIsSentAgainWhileBeingRemoved() {
     sent.add(List.of(session(1, 1_000)));
 
     sent.removeIf(

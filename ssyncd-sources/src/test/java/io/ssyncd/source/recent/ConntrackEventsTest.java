@@ -129,7 +129,7 @@ class ConntrackEventsTest {
   }
 
   @Test
-  void silentExitIsReportedWithItsExitCode() throws Exception {
+  void warnsWithExitCodeWhenConntrackExitsWithoutOutput() throws Exception {
     start("sleep 1000 &\nexit 3");
 
     await().until(() -> !health.warnings().isEmpty());
@@ -137,7 +137,7 @@ class ConntrackEventsTest {
   }
 
   @Test
-  void warnsAboutAMissingProgram() {
+  void warnsWhenConntrackIsNotInstalled() {
     events = new ConntrackEvents(Conntrack.by(dir.resolve("none")), health);
     events.start(hints::incrementAndGet);
 
@@ -178,7 +178,7 @@ class ConntrackEventsTest {
               new KernelTables(
                   RecentConfig.defaults()
                       .withProcDir(network.balancer().recentTablesDirectory())
-                      .withConntrack(Conntrack.by(network.writeConntrackWrapper(dir)))
+                      .withConntrack(Conntrack.by(network.writeScriptToRunConntrackOnBalancer(dir)))
                       .withInterval(Duration.ofMinutes(1))));
       try {
         source.start(intake);

@@ -60,7 +60,7 @@ class JiffiesClockTest {
   }
 
   @Test
-  void jiffiesOf32BitsWrap() {
+  void convertsTimestampsAcross32BitJiffiesWraparound() {
     JiffiesMoment moment = moment(JiffiesWidth.BITS_32, 1000, 500);
 
     assertThat(moment.toWallMs(0xFFFF_FFFFL)).isCloseTo(WALL - 501, within(1L));
@@ -92,7 +92,7 @@ class JiffiesClockTest {
 
   @ParameterizedTest
   @CsvSource({"100", "250", "300", "1000"})
-  void measuredRateIsRoundedToAKnownHz(int hz) throws IOException {
+  void roundsMeasuredKernelTickRateToAStandardValue(int hz) throws IOException {
     JiffiesReader.Reading first = new JiffiesReader.Reading(9_000_000_000L, 1000);
     JiffiesReader.Reading second =
         new JiffiesReader.Reading(9_000_000_000L + 311_000_000, 1000 + hz * 311L / 1000);
@@ -168,7 +168,7 @@ class JiffiesClockTest {
    * timestamps 15 ms too recent.
    */
   @Test
-  void recordsSampleTimeBeforeReadingRestOfTimerList() throws Exception {
+  void timestampsJiffiesSampleAtFirstReadOfProcTimerList() throws Exception {
     AtomicLong secondReadNanos = new AtomicLong();
     ByteBuffer text =
         ByteBuffer.wrap(
@@ -204,7 +204,7 @@ class JiffiesClockTest {
   }
 
   @Test
-  void reportsAMaskedOrMalformedTimerList(@TempDir Path dir) throws IOException {
+  void reportsEmptyOrMalformedProcTimerList(@TempDir Path dir) throws IOException {
     Path empty = Files.createFile(dir.resolve("timer_list"));
     Path nonsense = Files.writeString(dir.resolve("nonsense"), "now at x nsecs\njiffies: 1\n");
 
@@ -225,7 +225,7 @@ class JiffiesClockTest {
    * recalibrations per second.
    */
   @Test
-  void frozenCounterIsReportedAndTheNextReaderIsUsed(@TempDir Path dir) throws Exception {
+  void rejectsJiffiesSourceWhoseCounterDoesNotAdvance(@TempDir Path dir) throws Exception {
     FakeJiffiesReader kernel = FakeJiffiesReader.sinceBoot(250);
     long jiffies = kernel.read().jiffies();
     Path copy =
@@ -258,7 +258,7 @@ class JiffiesClockTest {
   }
 
   @Test
-  void fallsBackToTheSecondReaderIfTheFirstFails(@TempDir Path dir) throws Exception {
+  void usesAnotherJiffiesSourceIfProcTimerListIsMissing(@TempDir Path dir) throws Exception {
     FakeJiffiesReader kernel = new FakeJiffiesReader(250, 4_294_000_000L);
     JiffiesClock clock =
         new JiffiesClock(

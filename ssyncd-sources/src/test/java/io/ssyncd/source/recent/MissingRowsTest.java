@@ -47,7 +47,7 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
-  void rowRemovedWhileAnotherIsAddedIsDeleted() {
+  void replicatesRowDeletionEvenIfRowCountIsUnchanged() {
     startWith(ParsedRecentRows.formatRow(A, 0, then));
     files.set("T", ParsedRecentRows.formatRow(B, 0, then + 1));
 
@@ -62,7 +62,7 @@ class MissingRowsTest extends RecentSourceFixture {
 
   /** The source is stopped and restarted within one term when the leader rewrites another table. */
   @Test
-  void replicatesDeletionMissedWhileStoppedOnlyInSameRaftTerm() {
+  void replicatesDeletionDuringPollingPauseUnlessLeadershipWasLost() {
     startWith(ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));
     boolean[] leaderTerm = {true};
     KernelTable table = tables.table("T");
@@ -138,7 +138,7 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
-  void deliberateClearDeletesTheTablesRecordsWithoutAWarning() {
+  void clearCommandDeletesReplicatedEntriesWithoutAWarning() {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     KernelTable table = tables.table("T");
     table.lock().lock();

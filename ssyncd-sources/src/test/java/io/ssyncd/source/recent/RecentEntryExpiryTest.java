@@ -133,7 +133,7 @@ class RecentEntryExpiryTest {
   }
 
   @Test
-  void removingExpiredRowsTriggersNoRestore() {
+  void doesNotRestoreExpiredRowsThatDisappearFromKernel() {
     files.set("T", row(A, MINUTE.plusSeconds(5)), row(B, MINUTE.plusSeconds(5)));
     source.start(intake);
     await().until(() -> isReplicated("T", A) && isReplicated("T", B));

@@ -322,7 +322,7 @@ class RecentSourceTest extends RecentSourceFixture {
    * The poll in progress may already have passed the new row's position, so another poll is needed.
    */
   @Test
-  void earlyScanRequestDuringAScanTriggersAnotherScan() throws Exception {
+  void pollsAgainIfAPollIsRequestedWhileOneIsRunning() throws Exception {
     RecentConfig config = tables.config().withInterval(Duration.ofMinutes(1));
     tables = new KernelTables(config, files, tables.clock());
     SourceHealth health = new SourceHealth();

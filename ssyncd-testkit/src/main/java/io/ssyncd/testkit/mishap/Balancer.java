@@ -55,10 +55,10 @@ final class Balancer implements AutoCloseable {
         new KeepalivedProcess(namespace, directory.resolve("keepalived"))
             .configure(
                 KeepalivedConfig.installScriptsAndBuildConfig(
-                    setup.distribution(), setup.gate(), number, directory, daemon.processName()));
+                    setup.distribution(), setup.promotionGateMode(), number, directory, daemon.processName()));
     Path pounds = Files.createDirectories(directory.resolve("pound"));
     this.pound =
-        setup.realPound()
+        setup.useRealPound()
             ? new RealProxy(namespace, pounds, MishapFarms.poundFarm())
             : new SimulatedProxy(namespace, pounds, MishapFarms.poundFarm(), setup.writeCost());
     this.runDirectory = new TmpfsDisk(directory.resolve("run"), RUN_BYTES);

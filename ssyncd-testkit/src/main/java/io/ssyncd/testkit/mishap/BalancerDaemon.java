@@ -78,7 +78,7 @@ final class BalancerDaemon {
             .replace("PREFIX", BalancerNetwork.PREFIX)
             .replace("TTL", Integer.toString(MishapFarms.TTL_SECONDS))
             .replace("VIP", MishapFarms.VIP)
-            .replace("GATE", setup.gate().toString())
+            .replace("GATE", setup.promotionGateMode().toString())
             .replace("OVERRIDES", configOverrides)
             .replace("KEYS", setup.certificateDirectory().toString())
             .replace("HOME", directory.toString()));
@@ -163,10 +163,10 @@ final class BalancerDaemon {
     }
     try {
       ControlCall.Reply reply = ControlCall.send(socket(), request);
-      return reply.exit() == 0
+      return reply.exitCode() == 0
           ? Optional.empty()
           : Optional.of(
-              "%s on %s exited %d: %s".formatted(commandName, name, reply.exit(), reply.error()));
+              "%s on %s exited %d: %s".formatted(commandName, name, reply.exitCode(), reply.error()));
     } catch (IOException e) {
       return Optional.of(
           "%s on %s got no response: %s".formatted(commandName, name, e.getMessage()));

@@ -34,7 +34,7 @@ final class BulkSessionGenerator {
   private final Duration limit;
 
   /** The numbers of requests that were served and that failed. */
-  record RequestCounts(long created, long failed) {}
+  record RequestCounts(long served, long failed) {}
 
   private BulkSessionGenerator(int count, int perSecond, Duration limit) {
     this.count = count;
@@ -47,9 +47,9 @@ final class BulkSessionGenerator {
    * Returns after {@code count} requests or when the time limit expires.
    */
   static RequestCounts generateSessions(
-      NetworkNamespace clientHost, int count, int perSecond, Duration limit)
+      NetworkNamespace clientHost, int maxRequests, int perSecond, Duration timeLimit)
       throws IOException, InterruptedException {
-    BulkSessionGenerator load = new BulkSessionGenerator(count, perSecond, limit);
+    BulkSessionGenerator load = new BulkSessionGenerator(maxRequests, perSecond, timeLimit);
     ExecutorService threads = Executors.newFixedThreadPool(CONNECTIONS);
     try {
       return clientHost.callInNamespace(

@@ -25,14 +25,14 @@ final class FalseAlarmCheck {
 
   private FalseAlarmCheck() {}
 
-  static void run(Duration duration, int rate, MishapTestbed testbed, Round round)
+  static void run(Duration duration, int sessionsPerSecond, MishapTestbed testbed, Round round)
       throws IOException, InterruptedException {
-    int sessions = Math.toIntExact(rate * duration.toSeconds());
+    int sessions = Math.toIntExact(sessionsPerSecond * duration.toSeconds());
     FutureTask<BulkSessionGenerator.RequestCounts> load =
         new FutureTask<>(
             () ->
                 BulkSessionGenerator.generateSessions(
-                    testbed.clientHost(), sessions, rate, duration));
+                    testbed.clientHost(), sessions, sessionsPerSecond, duration));
     new Thread(load, "bulk-sessions").start();
     int polls = 0;
     int alarms = 0;
@@ -60,11 +60,11 @@ final class FalseAlarmCheck {
       }
       Thread.sleep(POLL_MILLIS);
     }
-    BulkSessionGenerator.RequestCounts result = awaitLoadResult(load);
+    BulkSessionGenerator.RequestCounts result = awaitSessionGenerator(load);
     round.addNote(
         "%d new sessions with a TTL of %d s, %d failed requests, at most %d sessions at once"
             .formatted(
-                result.created(), MishapFarms.BULK_TTL_SECONDS, result.failed(), mostSessions));
+                result.served(), MishapFarms.BULK_TTL_SECONDS, result.failed(), mostSessions));
     round.addNote("%d of %d polls did not exit 0".formatted(alarms, polls));
     round.addNote(
         "established clients moved: "
@@ -75,15 +75,15 @@ final class FalseAlarmCheck {
     if (alarms > 0) {
       round.fail("%d of %d polls did not exit 0: %s.".formatted(alarms, polls, causes));
     }
-    if (result.created() < MIN_SHARE_OF_LOAD * sessions) {
+    if (result.served() < MIN_SHARE_OF_LOAD * sessions) {
       round.fail(
           "The load reached only "
-              + result.created() / duration.toSeconds()
+              + result.served() / duration.toSeconds()
               + " sessions a second.");
     }
   }
 
-  private static BulkSessionGenerator.RequestCounts awaitLoadResult(
+  private static BulkSessionGenerator.RequestCounts awaitSessionGenerator(
       Future<BulkSessionGenerator.RequestCounts> load) throws IOException, InterruptedException {
     try {
       return load.get();

@@ -86,18 +86,18 @@ final class HandoverCheck {
     checkClientsKeptTheirBackends(testbed, round);
   }
 
-  private void checkRecoveryTime(Duration time, Round round) {
-    longestRecovery = Collections.max(List.of(longestRecovery, time));
-    if (handover.isPlanned() && time.compareTo(HEALTHY_AFTER_PLANNED) > 0) {
-      round.fail("The members needed " + Wait.formatSeconds(time) + " to become healthy.");
+  private void checkRecoveryTime(Duration recoveryTime, Round round) {
+    longestRecovery = Collections.max(List.of(longestRecovery, recoveryTime));
+    if (handover.isPlanned() && recoveryTime.compareTo(HEALTHY_AFTER_PLANNED) > 0) {
+      round.fail("The members needed " + Wait.formatSeconds(recoveryTime) + " to become healthy.");
     }
   }
 
-  private void checkVipMoves(Balancer leader, List<Balancer> holders, Round round) {
-    String path = leader + holders.stream().map(each -> ">" + each).collect(Collectors.joining());
+  private void checkVipMoves(Balancer formerLeader, List<Balancer> newVipHolders, Round round) {
+    String path = formerLeader + newVipHolders.stream().map(each -> ">" + each).collect(Collectors.joining());
     vipPaths.add(path);
     round.addNote("VIP " + path);
-    if (handover.isPlanned() && (holders.size() != 1 || holders.contains(leader))) {
+    if (handover.isPlanned() && (newVipHolders.size() != 1 || newVipHolders.contains(formerLeader))) {
       round.fail("The VIP did not move directly to the new leader: " + path + ".");
     }
   }

@@ -37,7 +37,7 @@ final class KeepalivedConfig {
       String daemonProcessName)
       throws IOException {
     Path example = distribution.home().resolve("deploy/keepalived/vip-follows-leader.conf");
-    String text = new KeepalivedExample(Files.readString(example)).text();
+    String text = new KeepalivedExample(Files.readString(example)).configText();
     text = text.replaceAll("(?m)^ *#.*\n", "");
     text = replaceRequiredMatch(text, "router_id lb1", "router_id lb" + balancerNumber);
     text =

@@ -22,9 +22,9 @@ record Mishap(String name, boolean lastsUntilUndone, FaultAction apply, FaultAct
    *
    * @param peer the other end of a fault between two members: the leader, or the first standby if
    *     {@code balancer} is the leader
-   * @param notes receives remarks for the report, such as a refused command
+   * @param reportNoteConsumer receives remarks for the report, such as a refused command
    */
-  record Target(MishapTestbed testbed, Balancer balancer, Balancer peer, Consumer<String> notes) {
+  record Target(MishapTestbed testbed, Balancer balancer, Balancer peer, Consumer<String> reportNoteConsumer) {
     BalancerDaemon daemon() {
       return balancer.daemon();
     }
@@ -39,7 +39,7 @@ record Mishap(String name, boolean lastsUntilUndone, FaultAction apply, FaultAct
 
     /** Sends a command to the daemon's control socket. A failure is only noted in the report. */
     void runCommand(String commandName, String argument) {
-      daemon().runCommand(commandName, argument).ifPresent(notes);
+      daemon().runCommand(commandName, argument).ifPresent(reportNoteConsumer);
     }
   }
 

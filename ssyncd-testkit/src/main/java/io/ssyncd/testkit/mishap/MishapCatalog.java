@@ -122,9 +122,9 @@ final class MishapCatalog {
         selfHealingFault("pound-worker-killed", MishapCatalog::killWorker),
         persistentFault(
             "pound-deaf",
-            target -> disruptPoundSessionEvents(target, true),
+            target -> stopPoundFromSendingSessionEvents(target, true),
             target -> target.pound().restart()),
-        selfHealingFault("pound-socket-probed", target -> disruptPoundSessionEvents(target, false)),
+        selfHealingFault("pound-socket-probed", target -> stopPoundFromSendingSessionEvents(target, false)),
         selfHealingFault("pound-cfg-touched", restoreConfig),
         persistentFault(
             "pound-cfg-edited",
@@ -145,9 +145,9 @@ final class MishapCatalog {
     }
   }
 
-  private static void restartPound(Mishap.Target target, List<String> backends)
+  private static void restartPound(Mishap.Target target, List<String> backendAddresses)
       throws IOException, InterruptedException {
-    target.pound().configure(MishapFarms.poundFarm(backends));
+    target.pound().configure(MishapFarms.poundFarm(backendAddresses));
     target.pound().restart();
   }
 
@@ -155,17 +155,17 @@ final class MishapCatalog {
    * Stops Pound from sending session events to ssyncd, by opening and closing a second connection
    * to Pound's session socket.
    *
-   * @param abandonDump whether to also request a session dump and leave it unread, as a killed
+   * @param requestDumpWithoutReading whether to also request a session dump and leave it unread, as a killed
    *     daemon would. Pound then sends no session events until it is restarted.
    */
-  private static void disruptPoundSessionEvents(Mishap.Target target, boolean abandonDump)
+  private static void stopPoundFromSendingSessionEvents(Mishap.Target target, boolean requestDumpWithoutReading)
       throws IOException {
     if (target.pound().worker().isEmpty()) {
       return;
     }
     try (SocketChannel channel =
         SocketChannel.open(UnixDomainSocketAddress.of(target.balancer().poundSocket()))) {
-      if (abandonDump) {
+      if (requestDumpWithoutReading) {
         channel.shutdownInput();
         channel.write(ByteBuffer.wrap(SyncFrame.syncRequest(MishapFarms.NAME)));
       }
@@ -310,7 +310,7 @@ final class MishapCatalog {
               BulkSessionGenerator.RequestCounts burst =
                   BulkSessionGenerator.generateSessions(
                       target.testbed().clientHost(), BURST_SESSIONS, BURST_PER_SECOND, BURST_LIMIT);
-              target.notes().accept("burst of " + burst.created() + " sessions");
+              target.reportNoteConsumer().accept("burst of " + burst.served() + " sessions");
             }),
         persistentFault(
             "maintenance-left-on",

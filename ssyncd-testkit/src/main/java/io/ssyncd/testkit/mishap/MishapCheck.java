@@ -59,9 +59,9 @@ final class MishapCheck {
     }
     Thread.sleep(DETECTION_TIME.toMillis());
     if (ciMode) {
-      awaitDetectionOrRecovery(scenario, testbed);
+      awaitUnhealthyStatusOrRecovery(scenario, testbed);
     }
-    Optional<Balancer> killed = checkFailoverIfStatusIsHealthy(testbed, round);
+    Optional<Balancer> killed = testFailoverIfAnyMemberReportsHealthy(testbed, round);
     traffic.stopNewClients();
 
     if (killed.isPresent()) {
@@ -88,9 +88,9 @@ final class MishapCheck {
    * cluster has recovered from transient faults.
    *
    * <p>A timeout does not fail the test. After a timeout, some member still claims to be healthy,
-   * and {@link #checkFailoverIfStatusIsHealthy} tests that claim by forcing a failover.
+   * and {@link #testFailoverIfAnyMemberReportsHealthy} tests that claim by forcing a failover.
    */
-  private static void awaitDetectionOrRecovery(Scenario scenario, MishapTestbed testbed)
+  private static void awaitUnhealthyStatusOrRecovery(Scenario scenario, MishapTestbed testbed)
       throws IOException, InterruptedException {
     Wait.Condition anyHealthy =
         () -> testbed.fetchAllStatuses().stream().anyMatch(Status::isHealthy);
@@ -122,7 +122,7 @@ final class MishapCheck {
    *
    * @return the balancer that was powered off, if any
    */
-  private Optional<Balancer> checkFailoverIfStatusIsHealthy(MishapTestbed testbed, Round round)
+  private Optional<Balancer> testFailoverIfAnyMemberReportsHealthy(MishapTestbed testbed, Round round)
       throws IOException, InterruptedException {
     List<CompletableFuture<Status>> responses = testbed.requestStatuses();
     Optional<Status> healthy = firstHealthy(responses);
@@ -134,7 +134,7 @@ final class MishapCheck {
             "%s exited 0, but clients were not served (%s)."
                 .formatted(healthy.get().balancer(), failure.get()));
       } else {
-        killed = testbed.findLeaderNamedIn(healthy.get());
+        killed = testbed.findLeaderAccordingTo(healthy.get());
         checkFailover(testbed, round, killed.orElseThrow());
       }
     }
@@ -143,7 +143,7 @@ final class MishapCheck {
     round.addNote(
         "exit codes after the mishap "
             + statuses.stream()
-                .map(status -> status.error() == null ? "" + status.exit() : "none")
+                .map(status -> status.error() == null ? "" + status.exitCode() : "none")
                 .toList());
     return killed;
   }

@@ -146,20 +146,20 @@ final class MishapClientTraffic implements AutoCloseable {
     return copy;
   }
 
-  private ScheduledFuture<?> schedulePeriodicallyInClientNamespace(long millis, Runnable task)
+  private ScheduledFuture<?> schedulePeriodicallyInClientNamespace(long intervalMs, Runnable task)
       throws IOException, InterruptedException {
     return host.callInNamespace(
-        () -> timer.scheduleWithFixedDelay(task, 0, millis, TimeUnit.MILLISECONDS));
+        () -> timer.scheduleWithFixedDelay(task, 0, intervalMs, TimeUnit.MILLISECONDS));
   }
 
   /**
    * Starts creating new clients at this rate for each farm. The xt_recent farm gets fewer clients,
    * because its tables hold only 100 entries.
    */
-  void startNewClients(int perSecond) throws IOException, InterruptedException {
+  void startNewClients(int clientsPerSecond) throws IOException, InterruptedException {
     for (FarmKind kind : FarmKind.values()) {
       boolean limited = kind == FarmKind.RECENT;
-      int rate = limited ? Math.min(perSecond, NEW_RECENT_CLIENTS_PER_SECOND) : perSecond;
+      int rate = limited ? Math.min(clientsPerSecond, NEW_RECENT_CLIENTS_PER_SECOND) : clientsPerSecond;
       AtomicInteger count = new AtomicInteger();
       arrivals.add(
           schedulePeriodicallyInClientNamespace(
@@ -268,7 +268,7 @@ final class MishapClientTraffic implements AutoCloseable {
 
   private void recordResponse(Client client, String backend) {
     long now = System.nanoTime();
-    interruptions.recordResponse(client.kind);
+    interruptions.recordClientServed(client.kind);
     if (!backend.equals(client.backend)) {
       if (client.backend != null) {
         moves.add(

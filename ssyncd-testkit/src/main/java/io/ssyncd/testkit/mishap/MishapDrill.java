@@ -52,15 +52,15 @@ public final class MishapDrill {
   }
 
   private static int run(Options options) throws IOException, InterruptedException {
-    if (options.mode() == Options.Mode.LIST) {
+    if (options.mode() == Options.TestMode.LIST) {
       MishapCatalog.ALL.forEach(mishap -> System.out.println(mishap.name()));
       return 0;
     }
     TestRoundPlan plan =
         switch (options.mode()) {
           case HANDOVERS -> planHandoverRounds(options);
-          case QUIET -> planFalseHealthAlarmTestRound(options);
-          default -> planMishapRounds(options);
+          case QUIET -> planFalseAlarmRound(options);
+          default -> planFaultInjectionRounds(options);
         };
     boolean realPound = !System.getenv().getOrDefault(PoundProcess.REAL_POUND, "").isBlank();
     Optional<String> obstacle = findMissingPrerequisite(realPound);
@@ -72,14 +72,14 @@ public final class MishapDrill {
     MishapTestbed.TestbedSettings setup =
         new MishapTestbed.TestbedSettings(
             home == null ? Distribution.currentBuild() : Distribution.fromDirectory(home),
-            options.gate(),
+            options.promotionGateMode(),
             realPound,
             options.writeCost(),
             Files.createTempDirectory("ssyncd-drill"));
     System.out.printf(
         "mishap-drill: seed %d, gate %s, %s Pound, distribution %s, logs in %s%n",
         options.seed(),
-        setup.gate(),
+        setup.promotionGateMode(),
         realPound ? "real" : "simulated",
         setup.distribution().home(),
         setup.directory());
@@ -90,7 +90,7 @@ public final class MishapDrill {
       try {
         plan.run(rounds);
       } finally {
-        passed = rounds.printSummary();
+        passed = rounds.printSummaryAndReturnWhetherAllPassed();
       }
     }
     if (passed) {
@@ -126,9 +126,9 @@ public final class MishapDrill {
     ExternalCommand.run(command).assertSuccess();
   }
 
-  private static TestRoundPlan planMishapRounds(Options options) {
+  private static TestRoundPlan planFaultInjectionRounds(Options options) {
     List<Scenario> scenarios = options.scenarios();
-    boolean ciMode = options.mode() == Options.Mode.CI;
+    boolean ciMode = options.mode() == Options.TestMode.CI;
     MishapCheck check = new MishapCheck(ciMode);
     return rounds -> {
       for (Scenario scenario : scenarios) {
@@ -160,17 +160,17 @@ public final class MishapDrill {
     };
   }
 
-  private static TestRoundPlan planFalseHealthAlarmTestRound(Options options) {
+  private static TestRoundPlan planFalseAlarmRound(Options options) {
     return rounds ->
         rounds.run(
             "quiet",
             "quiet --minutes %d --rate %d --write-cost %s"
                 .formatted(
                     options.minutes(),
-                    options.rate(),
+                    options.sessionsPerSecond(),
                     options.writeCost().name().toLowerCase(Locale.ROOT)),
             (testbed, round) ->
                 FalseAlarmCheck.run(
-                    Duration.ofMinutes(options.minutes()), options.rate(), testbed, round));
+                    Duration.ofMinutes(options.minutes()), options.sessionsPerSecond(), testbed, round));
   }
 }

@@ -72,9 +72,9 @@ final class MishapFarms {
    * Returns a Pound farm configuration whose service at {@link #TRACKED_PATH} uses the given
    * backends, in the given order.
    */
-  static Farm poundFarm(List<String> addresses) {
+  static Farm poundFarm(List<String> backendAddresses) {
     List<Farm.Backend> backends =
-        addresses.stream().map(address -> Farm.Backend.of(address, BACKEND_PORT)).toList();
+        backendAddresses.stream().map(address -> Farm.Backend.of(address, BACKEND_PORT)).toList();
     // Give the load-generation service only one backend, so that Pound reuses its backend
     // connections. With several backends, Pound would open a connection per request, which costs
     // the test machine a third of a CPU core.

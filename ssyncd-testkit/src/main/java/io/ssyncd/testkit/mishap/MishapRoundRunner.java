@@ -51,7 +51,7 @@ final class MishapRoundRunner implements AutoCloseable {
       round.failAndRequestNewCluster("The round could not be completed: " + e);
     }
     round.print(
-        testbed, "Replay: scripts/mishap-drill " + replayArguments + " --gate " + setup.gate());
+        testbed, "Replay: scripts/mishap-drill " + replayArguments + " --gate " + setup.promotionGateMode());
     if (round.failed()) {
       failures.add(round.summary());
     }
@@ -93,7 +93,7 @@ final class MishapRoundRunner implements AutoCloseable {
   }
 
   /** Prints the failed rounds and the total. Returns whether all rounds passed. */
-  boolean printSummary() {
+  boolean printSummaryAndReturnWhetherAllPassed() {
     failures.forEach(failure -> System.out.println("FAILED " + failure));
     System.out.printf("%d of %d rounds passed.%n", count - failures.size(), count);
     if (unhealthyClusters > 0) {

@@ -39,8 +39,8 @@ final class MishapTestbed implements AutoCloseable {
    */
   record TestbedSettings(
       Distribution distribution,
-      PromotionGateMode gate,
-      boolean realPound,
+      PromotionGateMode promotionGateMode,
+      boolean useRealPound,
       Options.SessionWriteCpuCost writeCost,
       Path directory) {
     Path certificateDirectory() {
@@ -188,7 +188,7 @@ final class MishapTestbed implements AutoCloseable {
   }
 
   /** Returns the balancer that the given status names as the leader, or empty if it names none. */
-  Optional<Balancer> findLeaderNamedIn(Status status) {
+  Optional<Balancer> findLeaderAccordingTo(Status status) {
     return balancers.stream().filter(each -> each.toString().equals(status.leader())).findFirst();
   }
 
@@ -196,7 +196,7 @@ final class MishapTestbed implements AutoCloseable {
   List<Balancer> leaderThenStandbys() throws IOException {
     Balancer leader =
         fetchAllStatuses().stream()
-            .flatMap(status -> findLeaderNamedIn(status).stream())
+            .flatMap(status -> findLeaderAccordingTo(status).stream())
             .findFirst()
             .orElseThrow(() -> new IOException("No member reports a leader."));
     return balancers.stream().sorted(Comparator.comparing(each -> !each.equals(leader))).toList();

@@ -17,25 +17,25 @@ import org.jspecify.annotations.Nullable;
  * The command-line options of the fault injection test; {@code scripts/mishap-drill} documents
  * them.
  *
- * @param rate new sessions per second in the false alarm check (mode {@code quiet})
- * @param only the scenarios or handovers to run; empty for all
+ * @param sessionsPerSecond new sessions per second in the false alarm check (mode {@code quiet})
+ * @param selectedTests the scenarios or handovers to run; empty for all
  * @param distribution the directory of the distribution to test; null for this build
  */
 record Options(
-    Mode mode,
+    TestMode mode,
     long seed,
     int rounds,
     int minutes,
-    int rate,
+    int sessionsPerSecond,
     SessionWriteCpuCost writeCost,
-    PromotionGateMode gate,
-    List<String> only,
+    PromotionGateMode promotionGateMode,
+    List<String> selectedTests,
     @Nullable Path distribution) {
   /**
    * Selects which checks the fault injection test runs. The first command-line argument gives the
    * mode.
    */
-  enum Mode {
+  enum TestMode {
     MISHAPS,
     CI,
     HANDOVERS,
@@ -76,7 +76,7 @@ record Options(
   static Options parse(String... args) {
     Deque<String> words = new ArrayDeque<>(List.of(args));
     boolean hasMode = args.length > 0 && !args[0].startsWith("-");
-    Mode mode = hasMode ? parseEnum(Mode.class, words.remove()) : Mode.MISHAPS;
+    TestMode mode = hasMode ? parseEnum(TestMode.class, words.remove()) : TestMode.MISHAPS;
     Map<String, String> values = new HashMap<>();
     while (!words.isEmpty()) {
       String name = words.remove();
@@ -89,7 +89,7 @@ record Options(
     String onlyText = values.get("--only");
     List<String> only = onlyText == null ? List.of() : List.of(onlyText.split(",", -1));
     int defaultRounds =
-        mode == Mode.HANDOVERS
+        mode == TestMode.HANDOVERS
             ? DEFAULT_HANDOVER_ROUNDS
             : only.isEmpty() ? DEFAULT_MISHAP_ROUNDS : only.size();
     String distribution = values.get("--distribution");
@@ -131,16 +131,16 @@ record Options(
    */
   List<Scenario> scenarios() {
     Random random = new Random(seed);
-    return only.isEmpty()
+    return selectedTests.isEmpty()
         ? Scenario.generateRandomScenarios(random, rounds)
         : IntStream.range(0, rounds)
-            .mapToObj(i -> Scenario.parse(only.get(i % only.size()), random))
+            .mapToObj(i -> Scenario.parse(selectedTests.get(i % selectedTests.size()), random))
             .toList();
   }
 
   List<HandoverMethod> selectedHandoverMethods() {
-    return only.isEmpty()
+    return selectedTests.isEmpty()
         ? List.of(HandoverMethod.values())
-        : only.stream().map(word -> parseEnum(HandoverMethod.class, word)).toList();
+        : selectedTests.stream().map(word -> parseEnum(HandoverMethod.class, word)).toList();
   }
 }

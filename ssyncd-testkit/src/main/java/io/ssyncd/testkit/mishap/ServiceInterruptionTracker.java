@@ -17,7 +17,7 @@ final class ServiceInterruptionTracker {
     longestNanos = 0;
   }
 
-  synchronized void recordResponse(FarmKind kind) {
+  synchronized void recordClientServed(FarmKind kind) {
     long now = System.nanoTime();
     longestNanos = Math.max(longestNanos, now - lastServed.getOrDefault(kind, now));
     lastServed.put(kind, now);

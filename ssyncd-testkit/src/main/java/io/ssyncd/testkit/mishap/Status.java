@@ -12,11 +12,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * One member's response to the control command {@code status}.
  *
- * @param exit the exit code, or {@link #NO_RESPONSE}
+ * @param exitCode the exit code, or {@link #NO_RESPONSE}
  * @param json the status document; a missing node if the member did not respond
  * @param error the reason why there is no status document, or null on success
  */
-record Status(Balancer balancer, int exit, JsonNode json, @Nullable String error) {
+record Status(Balancer balancer, int exitCode, JsonNode json, @Nullable String error) {
   static final int NO_RESPONSE = -1;
 
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
@@ -25,14 +25,14 @@ record Status(Balancer balancer, int exit, JsonNode json, @Nullable String error
     try {
       ControlCall.Reply reply =
           ControlCall.send(balancer.daemon().socket(), ControlCall.newRequest("status"), TIMEOUT);
-      return new Status(balancer, reply.exit(), reply.result(), reply.error());
+      return new Status(balancer, reply.exitCode(), reply.result(), reply.error());
     } catch (IOException e) {
       return new Status(balancer, NO_RESPONSE, MissingNode.getInstance(), e.getMessage());
     }
   }
 
   boolean isHealthy() {
-    return exit == 0;
+    return exitCode == 0;
   }
 
   /**
@@ -71,7 +71,7 @@ record Status(Balancer balancer, int exit, JsonNode json, @Nullable String error
             "%s: exit %d, %s, %s, VIP %s, track file %s"
                 .formatted(
                     balancer,
-                    exit,
+                    exitCode,
                     json.path("role").asText(),
                     json.path("state").asText(),
                     json.path("keepalived").path("vip").asText(),

@@ -39,7 +39,7 @@ final class TmpfsDisk implements AutoCloseable {
     if (!Wait.until(
         Duration.ofSeconds(10),
         () ->
-            resize(store.getTotalSpace() - store.getUnallocatedSpace() + SLACK_BYTES).exit()
+            resize(store.getTotalSpace() - store.getUnallocatedSpace() + SLACK_BYTES).exitCode()
                 == 0)) {
       throw new IOException("The file system at " + path + " could not be shrunk.");
     }

@@ -10,7 +10,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 /** Records when the kernel of each balancer gains or loses the VIP. Thread-safe. */
 final class VipMonitor implements AutoCloseable {
   /** An event in which a balancer gained or lost the VIP, timed by {@link System#nanoTime}. */
-  private record VipChange(long nanos, Balancer balancer, boolean gained) {}
+  private record VipChange(long atNanos, Balancer balancer, boolean gainedVip) {}
 
   private final List<VipChange> changes = new CopyOnWriteArrayList<>();
   private final List<Process> monitors = new ArrayList<>();
@@ -44,7 +44,7 @@ final class VipMonitor implements AutoCloseable {
    */
   List<Balancer> newVipHoldersSince(long nanos) {
     return changes.stream()
-        .filter(change -> change.gained() && change.nanos() - nanos > 0)
+        .filter(change -> change.gainedVip() && change.atNanos() - nanos > 0)
         .map(VipChange::balancer)
         .toList();
   }
@@ -53,9 +53,9 @@ final class VipMonitor implements AutoCloseable {
    * Returns whether a balancer gained or lost the VIP within the margin before or after the given
    * {@link System#nanoTime}.
    */
-  boolean hasVipMovedNearTime(long nanos, Duration margin) {
+  boolean hasVipMovedNearTime(long referenceNanos, Duration margin) {
     return changes.stream()
-        .anyMatch(change -> Math.abs(change.nanos() - nanos) <= margin.toNanos());
+        .anyMatch(change -> Math.abs(change.atNanos() - referenceNanos) <= margin.toNanos());
   }
 
   /**
@@ -65,13 +65,13 @@ final class VipMonitor implements AutoCloseable {
   String describeVipMovesSince(long nanos) {
     List<String> parts =
         changes.stream()
-            .filter(change -> change.nanos() - nanos > 0)
+            .filter(change -> change.atNanos() - nanos > 0)
             .map(
                 change ->
-                    (change.gained() ? "+" : "-")
+                    (change.gainedVip() ? "+" : "-")
                         + change.balancer()
                         + " at "
-                        + Wait.formatSeconds(Duration.ofNanos(change.nanos() - nanos)))
+                        + Wait.formatSeconds(Duration.ofNanos(change.atNanos() - nanos)))
             .toList();
     return parts.isEmpty() ? "unchanged" : String.join(", ", parts);
   }

@@ -32,8 +32,8 @@ final class Wait {
   }
 
   /** Returns the time that has elapsed since the given {@link System#nanoTime}. */
-  static Duration elapsedSince(long nanos) {
-    return Duration.ofNanos(System.nanoTime() - nanos);
+  static Duration elapsedSince(long startNanos) {
+    return Duration.ofNanos(System.nanoTime() - startNanos);
   }
 
   static String formatSeconds(Duration duration) {

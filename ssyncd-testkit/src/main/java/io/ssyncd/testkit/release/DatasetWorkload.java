@@ -71,7 +71,7 @@ final class DatasetWorkload implements Workload {
           .containsExactlyElementsOf(generations.keySet());
       // Require only the newest dataset snapshot on each member's disk. A member that was down
       // never receives the snapshots that were taken in the meantime.
-      assertThat(testbed.listSnapshotTreesOnDisk(member, generations.keySet()))
+      assertThat(testbed.listFilesOfDatasetSnapshots(member, generations.keySet()))
           .as("generations on the disk of %s", member.name())
           .containsKey(newest)
           .allSatisfy((name, tree) -> assertThat(tree).isEqualTo(generations.get(name)));

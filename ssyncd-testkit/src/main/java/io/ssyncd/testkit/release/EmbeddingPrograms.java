@@ -38,23 +38,23 @@ final class EmbeddingPrograms {
    * Compiles the sample programs against the old and the new release, and runs both builds with the
    * new release.
    *
-   * @param withPlugIn whether the old release supports plug-ins
+   * @param oldReleaseSupportsPlugIns whether the old release supports plug-ins
    * @throws AssertionError with the output of the compiler or program that failed
    */
   static void checkCompatibility(
-      Path directory, Distribution oldRelease, Distribution newRelease, boolean withPlugIn)
+      Path directory, Distribution oldRelease, Distribution newRelease, boolean oldReleaseSupportsPlugIns)
       throws IOException {
     EmbeddingPrograms programs =
         new EmbeddingPrograms(
             Files.createDirectories(directory.resolve("embedding")),
-            withPlugIn ? List.of(EMBEDDING, PLUG_IN) : List.of(EMBEDDING));
+            oldReleaseSupportsPlugIns ? List.of(EMBEDDING, PLUG_IN) : List.of(EMBEDDING));
     programs.runCompiledPrograms(programs.compileProgramsAgainst(oldRelease, "old"), newRelease);
     programs.runCompiledPrograms(programs.compileProgramsAgainst(newRelease, "new"), newRelease);
     System.out.println("upgrade-drill: programs written for the old release run with the new one");
   }
 
-  private Path compileProgramsAgainst(Distribution release, String name) throws IOException {
-    Path classes = Files.createDirectory(directory.resolve(name));
+  private Path compileProgramsAgainst(Distribution release, String outputDirectoryName) throws IOException {
+    Path classes = Files.createDirectory(directory.resolve(outputDirectoryName));
     String javac = Path.of(System.getProperty("java.home"), "bin", "javac").toString();
     List<String> command = new ArrayList<>(List.of(javac, "-J-XX:TieredStopAtLevel=1"));
     command.addAll(List.of("-d", classes.toString(), "-cp", classPath(release)));

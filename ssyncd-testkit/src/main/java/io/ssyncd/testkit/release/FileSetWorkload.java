@@ -45,12 +45,12 @@ final class FileSetWorkload implements Workload {
         leader, newRequest("files-restore").put("number", first), versions.firstEntry().getValue());
   }
 
-  private void publish(DaemonMember leader, ObjectNode request, SortedMap<String, String> tree) {
+  private void publish(DaemonMember leader, ObjectNode request, SortedMap<String, String> expectedFiles) {
     JsonNode version =
         TestbedRequests.sendExpectingSuccess(leader, request.put("set", ReleaseTestbed.FILE_SET))
             .result();
     assertThat(version.path("result").asText()).as("result of %s", request).isEqualTo("live");
-    versions.put(version.path("number").asLong(), tree);
+    versions.put(version.path("number").asLong(), expectedFiles);
   }
 
   @Override

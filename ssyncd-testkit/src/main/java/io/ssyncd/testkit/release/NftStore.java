@@ -82,16 +82,16 @@ final class NftStore implements RecordStore {
    * Formats a map element as text. The key's address and the packet mark are normalised, because
    * nft and ssyncd format them differently.
    */
-  private static String formatElement(String map, String key, String mark) {
+  private static String formatElement(String map, String key, String packetMark) {
     String[] fields = key.split(" \\. ", -1);
     fields[0] = RecordStore.canonicalAddress(fields[0]);
-    return "%s %s : 0x%x".formatted(map, String.join(" . ", fields), Long.decode(mark));
+    return "%s %s : 0x%x".formatted(map, String.join(" . ", fields), Long.decode(packetMark));
   }
 
   private static String runNft(Host host, String commands) {
     return ExternalCommand.run(
             host.buildCommandLine(ExternalCommand.find("nft").orElseThrow().toString(), commands))
         .assertSuccess()
-        .out();
+        .stdout();
   }
 }

@@ -51,9 +51,9 @@ final class RecentStore implements RecordStore {
    * Adds timestamps to an xt_recent entry, as packets from the address would. Returns the entry as
    * {@code TABLE ADDRESS}.
    */
-  String addPacketTimestamps(DaemonMember member, String table, String address, int times) {
+  String addPacketTimestamps(DaemonMember member, String table, String address, int packetCount) {
     try {
-      for (int i = 0; i < times; i++) {
+      for (int i = 0; i < packetCount; i++) {
         Files.writeString(
             network.namespaceOf(member).recentTablesDirectory().resolve(table), "+" + address);
       }

@@ -237,7 +237,7 @@ public final class ReleaseTestbed implements AutoCloseable {
         .awaitThat(
             member.name() + " accepts leadership",
             () ->
-                TestbedRequests.send(member, newRequest("switch").put("to", "master")).exit() == 0);
+                TestbedRequests.send(member, newRequest("switch").put("to", "master")).exitCode() == 0);
     cluster().awaitThat(member.name() + " collects", () -> cluster().awaitLeader() == member);
   }
 
@@ -317,13 +317,13 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Returns the {@link TreeListing} of each named dataset snapshot that exists on the member's
    * disk.
    */
-  public SortedMap<String, SortedMap<String, String>> listSnapshotTreesOnDisk(
-      DaemonMember member, Set<String> names) {
+  public SortedMap<String, SortedMap<String, String>> listFilesOfDatasetSnapshots(
+      DaemonMember member, Set<String> snapshotNames) {
     Path copies =
         dataHostOf(member)
             .toPathOutsideMountNamespace(dataHostOf(member).mountPoint().resolve("copies"));
     SortedMap<String, SortedMap<String, String>> generations = new TreeMap<>();
-    for (String name : names) {
+    for (String name : snapshotNames) {
       Path snapshot = copies.resolve(DATASET + "@ssyncd-" + name);
       if (Files.exists(snapshot)) {
         generations.put(name, TreeListing.of(snapshot));

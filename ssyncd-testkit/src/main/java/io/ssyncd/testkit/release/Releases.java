@@ -21,7 +21,7 @@ public final class Releases {
   }
 
   /** Returns all releases, oldest first. */
-  public static List<String> all() {
+  public static List<String> allVersions() {
     return Stream.concat(Stream.of(FIRST), releasesWithRecordedData().stream()).toList();
   }
 }

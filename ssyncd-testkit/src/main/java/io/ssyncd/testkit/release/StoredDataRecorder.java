@@ -82,8 +82,8 @@ public final class StoredDataRecorder {
   private JsonNode runWorkloadsAndCollectExpectedState(Path snapshotFile) {
     ObjectNode expected = JSON.createObjectNode();
     cluster.startPounds().start();
-    runWorkloadsWithLeader("lb1");
-    DaemonMember leader = runWorkloadsWithLeader("lb2");
+    transferLeadershipAndRunWorkloads("lb1");
+    DaemonMember leader = transferLeadershipAndRunWorkloads("lb2");
 
     addRecentEntryForLaterPurge(leader);
     expected.set("savedRecords", fetchRecordsWithoutVolatileFields(leader));
@@ -92,8 +92,8 @@ public final class StoredDataRecorder {
     // snapshot and discard the earlier log entries.
     leader.runCtl("purge", "--address", PURGED_ADDRESS, "--yes").assertSuccess();
 
-    runWorkloadsWithLeader("lb3");
-    leader = runWorkloadsWithLeader("lb1");
+    transferLeadershipAndRunWorkloads("lb3");
+    leader = transferLeadershipAndRunWorkloads("lb1");
 
     expected.set("records", fetchRecordsWithoutVolatileFields(leader));
     expected.set("fileVersions", TestbedRequests.fileVersions(leader));
@@ -112,7 +112,7 @@ public final class StoredDataRecorder {
     return expected;
   }
 
-  private DaemonMember runWorkloadsWithLeader(String leaderName) {
+  private DaemonMember transferLeadershipAndRunWorkloads(String leaderName) {
     DaemonMember leader = cluster.member(leaderName);
     testbed.transferLeadershipTo(leader);
     round++;

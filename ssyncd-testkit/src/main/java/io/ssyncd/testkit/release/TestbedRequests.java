@@ -34,7 +34,7 @@ public final class TestbedRequests {
    */
   public static ControlCall.Reply sendExpectingSuccess(DaemonMember member, ObjectNode request) {
     ControlCall.Reply reply = send(member, request);
-    if (reply.exit() != 0) {
+    if (reply.exitCode() != 0) {
       throw new AssertionError(request + " failed with " + reply + member.describe());
     }
     return reply;

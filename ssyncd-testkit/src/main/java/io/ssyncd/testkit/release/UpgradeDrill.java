@@ -114,7 +114,7 @@ public final class UpgradeDrill implements AutoCloseable {
     ExternalCommand.Result check =
         ExternalCommand.run(
             List.of(release.ssyncd().toString(), "--check", "--config", config.toString()));
-    return (check.out() + check.err()).contains("ssyncd.nft is unknown");
+    return (check.stdout() + check.stderr()).contains("ssyncd.nft is unknown");
   }
 
   /**
@@ -198,7 +198,7 @@ public final class UpgradeDrill implements AutoCloseable {
     changeRecordsAndDataset(leader);
     cluster.awaitThat(
         CLIENTS_PER_STEP + " clients of " + leader.name() + " are acknowledged",
-        () -> sessions.countKeysWithPrefix(clients.keyPrefix(leader)) >= CLIENTS_PER_STEP);
+        () -> sessions.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader)) >= CLIENTS_PER_STEP);
     clients.stop();
     // Change the file set only after the clients have stopped. File replication yields the CPU to
     // session traffic, and would be very slow on a busy machine.
@@ -213,7 +213,7 @@ public final class UpgradeDrill implements AutoCloseable {
           .as("acknowledged client sessions that %s has lost", member.name())
           .doesNotContainAnyElementsOf(acknowledged);
     }
-    verify(
+    verifyReplicatedDataOnAllMembers(
         leader,
         "%s; %s leads; %d client sessions"
             .formatted(describeInstalledReleases(), leader.name(), sessions.count()));
@@ -238,10 +238,10 @@ public final class UpgradeDrill implements AutoCloseable {
         .assertSuccess();
     DaemonMember leader = cluster.awaitLeader();
     fileSet.ifPresent(workload -> workload.restoreFirstVersion(leader));
-    verify(leader, "restored the old release's backups");
+    verifyReplicatedDataOnAllMembers(leader, "restored the old release's backups");
   }
 
-  private void verify(DaemonMember leader, String step) {
+  private void verifyReplicatedDataOnAllMembers(DaemonMember leader, String completedStepDescription) {
     cluster.awaitConvergence();
     workloads.forEach(workload -> workload.verify(leader));
     ControlCall.Reply digests =
@@ -249,11 +249,11 @@ public final class UpgradeDrill implements AutoCloseable {
             "all members report their digests",
             () ->
                 Optional.of(TestbedRequests.send(leader, newRequest("digest")))
-                    .filter(reply -> reply.exit() != INCOMPLETE));
+                    .filter(reply -> reply.exitCode() != INCOMPLETE));
     assertThat(digests.result().path("result").asText()).as("%s", digests).isEqualTo("equal");
     System.out.printf(
         "upgrade-drill: %s; verified %s%n",
-        step, workloads.stream().map(Workload::summary).collect(joining(", ")));
+        completedStepDescription, workloads.stream().map(Workload::summary).collect(joining(", ")));
   }
 
   private String describeInstalledReleases() {

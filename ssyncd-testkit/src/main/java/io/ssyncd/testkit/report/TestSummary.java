@@ -24,9 +24,9 @@ import javax.xml.stream.XMLStreamReader;
 public final class TestSummary {
   private static final int SLOWEST_CLASSES = 20;
 
-  private record ClassTime(String module, String name, double seconds) {}
+  private record TestClassDuration(String module, String className, double seconds) {}
 
-  private final List<ClassTime> classes = new ArrayList<>();
+  private final List<TestClassDuration> classes = new ArrayList<>();
   private final List<String> failed = new ArrayList<>();
   private final List<String> flaky = new ArrayList<>();
   private final List<String> unreadable = new ArrayList<>();
@@ -106,7 +106,7 @@ public final class TestSummary {
     // After a retry, Surefire's suite time covers only the tests that ran again, so use the sum of
     // the test times if that is larger.
     double seconds = retried ? Math.max(suiteSeconds, testSeconds) : suiteSeconds;
-    classes.add(new ClassTime(module, suite, seconds));
+    classes.add(new TestClassDuration(module, suite, seconds));
   }
 
   private static String attributeOrEmpty(XMLStreamReader xml, String name) {
@@ -136,9 +136,9 @@ public final class TestSummary {
         out,
         "Slowest test classes",
         classes.stream()
-            .sorted(Comparator.comparingDouble(ClassTime::seconds).reversed())
+            .sorted(Comparator.comparingDouble(TestClassDuration::seconds).reversed())
             .limit(SLOWEST_CLASSES)
-            .map(c -> String.format(Locale.ROOT, "%7.1f s  %-14s  %s", c.seconds, c.module, c.name))
+            .map(c -> String.format(Locale.ROOT, "%7.1f s  %-14s  %s", c.seconds, c.module, c.className))
             .toList());
     appendSection(out, "Unreadable reports, so the totals are incomplete", unreadable);
     appendSection(out, "Failed tests", failed);

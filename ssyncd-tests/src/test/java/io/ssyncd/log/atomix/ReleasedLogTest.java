@@ -47,13 +47,13 @@ class ReleasedLogTest {
 
   @BeforeAll
   static void unpack() throws IOException {
-    for (String release : Releases.all()) {
+    for (String release : Releases.allVersions()) {
       RELEASES.put(release, ReleasedDataArchive.unpack(release, dir));
     }
   }
 
   @ParameterizedTest
-  @MethodSource("io.ssyncd.testkit.release.Releases#all")
+  @MethodSource("io.ssyncd.testkit.release.Releases#allVersions")
   void replayingSnapshotAndLogOfEarlierReleaseYieldsTheRecordedState(String release)
       throws Exception {
     ReleasedDataArchive released = RELEASES.get(release);

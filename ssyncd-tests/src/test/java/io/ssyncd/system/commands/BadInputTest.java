@@ -67,7 +67,7 @@ class BadInputTest {
     leader.pound("f1").start();
     cluster.start();
     cluster.awaitThat(
-        "the node leads", () -> leader.runCtl("show", "mode").out().equals("master\n"));
+        "the node leads", () -> leader.runCtl("show", "mode").stdout().equals("master\n"));
     cluster.awaitThat(
         "f1 is ingested", () -> FarmStatusJson.of(leader, "f1").path("ingesting").asBoolean());
     leader.pound("f1").generateTraffic("client-", SESSIONS);
@@ -171,9 +171,9 @@ class BadInputTest {
 
       ExternalCommand.Result write = leader.runCtl("write", "--force", "http", "odd");
 
-      assertThat(write.exit()).isEqualTo(65);
-      assertThat(write.out()).isEqualTo("error writing http session data\n");
-      assertThat(write.err()).contains("no-configuration", "5");
+      assertThat(write.exitCode()).isEqualTo(65);
+      assertThat(write.stdout()).isEqualTo("error writing http session data\n");
+      assertThat(write.stderr()).contains("no-configuration", "5");
       assertThat(leader.pound("odd").sessions()).isEmpty();
       cluster.awaitSessions("odd", 5);
     } finally {
@@ -202,7 +202,7 @@ class BadInputTest {
     cluster.awaitThat(
         "the bad ones are counted",
         () -> FarmStatusJson.of(leader, "*").path("malformed").asLong() >= 2);
-    assertThat(leader.runCtl("show", "recent").assertSuccess().out())
+    assertThat(leader.runCtl("show", "recent").assertSuccess().stdout())
         .contains("192.0.2.1", "192.0.2.3");
   }
 

@@ -92,20 +92,20 @@ class CheckCommandTest {
   @Test
   void checkWarnsAboutMissingNftMapsAndDisabledIpForwarding() throws Exception {
     Files.writeString(hosts, HOSTS);
-    assertThat(check().err())
+    assertThat(check().stderr())
         .contains("warning: nft.maps names \"inet shop clients4\", which this host lacks")
         .contains("\"inet shop clients6\"");
 
     Path rules = Distribution.currentBuild().home().resolve("deploy/examples/nftables-farm.nft");
     host.run("nft", "-f", rules.toString());
-    assertThat(check().err())
+    assertThat(check().stderr())
         .contains("net.ipv4.ip_forward = 1", "net.ipv6.conf.all.forwarding = 1")
         .doesNotContain("lacks");
 
     host.run("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1");
     ExternalCommand.Result fixed = check();
-    assertThat(fixed.err().lines()).singleElement().asString().contains("plain text");
-    assertThat(fixed.out().lines())
+    assertThat(fixed.stderr().lines()).singleElement().asString().contains("plain text");
+    assertThat(fixed.stdout().lines())
         .containsExactly(
             config + ": lb1 can start, but has warnings",
             "lb1 will replicate nftables maps (inet shop clients4, inet shop clients6)."
@@ -120,12 +120,12 @@ class CheckCommandTest {
 
     ExternalCommand.Result result = check("setpriv", "--bounding-set", "-net_admin");
 
-    assertThat(result.err())
+    assertThat(result.stderr())
         .contains("note: The address of lb1 could not be checked")
         .contains("note: The address of lb3 could not be checked")
         .contains("note: The nftables maps and forwarding could not be checked")
         .doesNotContain("this host lacks", "does not resolve");
-    assertThat(result.out()).endsWith("It listens on lb1:7777.\n");
+    assertThat(result.stdout()).endsWith("It listens on lb1:7777.\n");
   }
 
   @Test
@@ -133,7 +133,7 @@ class CheckCommandTest {
     Files.writeString(hosts, "127.0.1.1 lb1\n10.0.0.2 lb2\n");
     String loopback = "Member lb1 has the loopback address 127.0.1.1:7777 (lb1)";
     String unresolved = "The host name lb3 of member lb3 does not resolve";
-    assertThat(check().err()).contains("warning: " + loopback, "warning: " + unresolved);
+    assertThat(check().stderr()).contains("warning: " + loopback, "warning: " + unresolved);
 
     try (DaemonProcess daemon =
         DaemonProcess.start(inHost(), config, Map.of(), dir.resolve("log"))) {
@@ -154,6 +154,6 @@ class CheckCommandTest {
     String tool = Distribution.currentBuild().ssyncdctl().toString();
     List<String> command =
         List.of(tool, "--socket", dir.resolve("ssyncd.sock").toString(), "status");
-    return ExternalCommand.run(command).out().replaceAll("\\s+", " ");
+    return ExternalCommand.run(command).stdout().replaceAll("\\s+", " ");
   }
 }

@@ -51,7 +51,7 @@ class ContractTest {
 
   @Test
   void leaderStatusJsonHasAllVersion1Fields() throws IOException {
-    cluster.awaitThat("healthy", () -> leader.runCtl("status").exit() == 0);
+    cluster.awaitThat("healthy", () -> leader.runCtl("status").exitCode() == 0);
     JsonNode status = json(leader.runCtl("status", "-o", "json").assertSuccess());
 
     assertThat(status.path("version").isInt()).isTrue();
@@ -161,24 +161,24 @@ class ContractTest {
   }
 
   @Test
-  void writeCommandRequiresForceFlagOnActiveLeader() throws IOException {
+  void leaderRefusesWriteCommandUnlessForced() throws IOException {
     ExternalCommand.Result refused = leader.runCtl("-o", "json", "write", "http");
 
-    assertThat(refused.exit()).isEqualTo(75);
-    assertThat(refused.out()).contains("--force");
-    assertThat(JSON.readTree(refused.out()).path("result").asText()).isEqualTo("refused");
+    assertThat(refused.exitCode()).isEqualTo(75);
+    assertThat(refused.stdout()).contains("--force");
+    assertThat(JSON.readTree(refused.stdout()).path("result").asText()).isEqualTo("refused");
     ExternalCommand.Result text = leader.runCtl("write", "http");
-    assertThat(text.exit()).isEqualTo(75);
-    assertThat(text.err()).startsWith("refused: log index ").contains("http f1: ", "--force");
-    assertThat(leader.runCtl("write", "--force", "http").assertSuccess().out())
+    assertThat(text.exitCode()).isEqualTo(75);
+    assertThat(text.stderr()).startsWith("refused: log index ").contains("http f1: ", "--force");
+    assertThat(leader.runCtl("write", "--force", "http").assertSuccess().stdout())
         .isEqualTo("http session data written correclty\n");
   }
 
   @Test
   void countAndShowCommandsUseLegacyOutputFormat() {
-    assertThat(leader.runCtl("count", "http").assertSuccess().out())
+    assertThat(leader.runCtl("count", "http").assertSuccess().stdout())
         .isEqualTo("farm:  f1\n20\n20\n20\n\n");
-    assertThat(leader.runCtl("show", "http").assertSuccess().out())
+    assertThat(leader.runCtl("show", "http").assertSuccess().stdout())
         .startsWith("farm:  f1\n\thttp Listener: 0\n \t\tService: 0\n\t\t\tSession: ")
         .contains(" ] >> 10.1.1.");
   }
@@ -189,7 +189,7 @@ class ContractTest {
   }
 
   private static JsonNode json(ExternalCommand.Result result) throws IOException {
-    assertThat(result.out()).endsWith("}\n").hasLineCount(1);
-    return JSON.readTree(result.out());
+    assertThat(result.stdout()).endsWith("}\n").hasLineCount(1);
+    return JSON.readTree(result.stdout());
   }
 }

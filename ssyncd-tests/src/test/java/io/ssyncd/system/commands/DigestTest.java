@@ -39,8 +39,8 @@ class DigestTest {
       DaemonMember other = cluster.followers().get(1);
 
       ExternalCommand.Result text = follower.runCtl("digest").assertSuccess();
-      assertThat(text.out()).contains("lb1").contains("lb2").contains("lb3").contains("http");
-      JsonNode report = JSON.readTree(leader.runCtl("-o", "json", "digest").assertSuccess().out());
+      assertThat(text.stdout()).contains("lb1").contains("lb2").contains("lb3").contains("http");
+      JsonNode report = JSON.readTree(leader.runCtl("-o", "json", "digest").assertSuccess().stdout());
       assertThat(report.path("version").asInt()).isEqualTo(1);
       assertThat(report.path("result").asText()).isEqualTo("equal");
       assertThat(report.path("members")).hasSize(3);
@@ -51,14 +51,14 @@ class DigestTest {
       // its restart.
       other.kill();
       cluster.awaitThat(
-          "the dead one is named", () -> follower.runCtl("digest").out().contains("unreachable"));
-      assertThat(follower.runCtl("digest").exit()).isEqualTo(75);
+          "the dead one is named", () -> follower.runCtl("digest").stdout().contains("unreachable"));
+      assertThat(follower.runCtl("digest").exitCode()).isEqualTo(75);
       other.start();
-      cluster.awaitThat("all are equal again", () -> follower.runCtl("digest").exit() == 0);
+      cluster.awaitThat("all are equal again", () -> follower.runCtl("digest").exitCode() == 0);
 
       other.kill();
       leader.kill();
-      assertThat(follower.runCtl("digest").exit()).isEqualTo(75);
+      assertThat(follower.runCtl("digest").exitCode()).isEqualTo(75);
     }
   }
 }

@@ -43,7 +43,7 @@ class HookTest {
 
   @Tag("long")
   @Test
-  void hooksRunForEachPromotionStepAndForQuorumLoss() throws Exception {
+  void hooksRunWhenMemberBecomesLeaderOrLosesQuorum() throws Exception {
     Path any = script("any", "echo \"$SSYNCD_EVENT\" >> " + dir + "/$SSYNCD_NODE.heard");
     Path bad = script("bad", "echo no announcement; exit 3");
     ClusterSpec spec =
@@ -57,7 +57,7 @@ class HookTest {
       cluster.awaitThat(
           "the promotion is heard of", () -> hookEvents(leader).containsAll(PROMOTION));
       assertThat(hookEvents(leader)).startsWith("follower").containsSubsequence(PROMOTION);
-      assertThat(leader.runCtl("status").out().replaceAll("\\s+", " "))
+      assertThat(leader.runCtl("status").stdout().replaceAll("\\s+", " "))
           .contains("hooks.ingesting")
           .contains("code 3");
       assertThat(leader.readDaemonLog()).contains("no announcement");

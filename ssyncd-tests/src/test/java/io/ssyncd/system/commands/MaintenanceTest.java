@@ -34,13 +34,13 @@ class MaintenanceTest {
       ExternalCommand.Result taken = out.runCtl("maintenance", "on").assertSuccess();
       DaemonMember next = cluster.awaitLeader();
       assertThat(next).isNotSameAs(out);
-      assertThat(taken.out()).startsWith(next.name() + " is serving.");
+      assertThat(taken.stdout()).startsWith(next.name() + " is serving.");
       cluster.awaitThat("keepalived is told", () -> read(out.trackFile()).equals("-254"));
       for (DaemonMember each : cluster.members()) {
         cluster.awaitThat(each.name() + " says so", () -> each.hasWarning("out-of-service"));
       }
-      assertThat(out.runCtl("switch", "master").exit()).isEqualTo(75);
-      assertThat(out.runCtl("switch", "master", "--force").exit()).isEqualTo(75);
+      assertThat(out.runCtl("switch", "master").exitCode()).isEqualTo(75);
+      assertThat(out.runCtl("switch", "master", "--force").exitCode()).isEqualTo(75);
 
       out.stop();
       out.start();
@@ -52,7 +52,7 @@ class MaintenanceTest {
       cluster.awaitThat(
           "it replicates",
           () -> out.status().orElseThrow().at("/sessions/http/shop").asInt() == 30);
-      assertThat(third.runCtl("maintenance", "on", "--timeout", "1s").exit())
+      assertThat(third.runCtl("maintenance", "on", "--timeout", "1s").exitCode())
           .as("nobody else may lead")
           .isEqualTo(75);
 

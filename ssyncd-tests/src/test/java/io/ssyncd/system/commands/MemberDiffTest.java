@@ -56,7 +56,7 @@ class MemberDiffTest {
       DaemonMember bad = cluster.followers().get(1);
       leader.pound("f1").generateTraffic("client-", 500);
       cluster.awaitSessions("f1", 500);
-      assertThat(good.runCtl("diff", leader.name(), bad.name()).exit()).isZero();
+      assertThat(good.runCtl("diff", leader.name(), bad.name()).exitCode()).isZero();
 
       Path garble = Files.createFile(bad.dataDirectory().resolveSibling("garble"));
       leader.pound("f1").generateTraffic("differs-", 2);
@@ -67,13 +67,13 @@ class MemberDiffTest {
 
       for (DaemonMember queried : cluster.members()) {
         ExternalCommand.Result text = queried.runCtl("diff", leader.name(), bad.name());
-        assertThat(text.exit()).as("%s", text).isEqualTo(65);
-        assertThat(text.out()).contains("http f1", "differs-", "last access", "502");
-        assertThat(text.out()).doesNotContain("client-");
+        assertThat(text.exitCode()).as("%s", text).isEqualTo(65);
+        assertThat(text.stdout()).contains("http f1", "differs-", "last access", "502");
+        assertThat(text.stdout()).doesNotContain("client-");
       }
       ExternalCommand.Result json =
           good.runCtl("-o", "json", "diff", "--limit", "1", leader.name(), bad.name());
-      JsonNode diff = JSON.readTree(json.out());
+      JsonNode diff = JSON.readTree(json.stdout());
       assertThat(diff.path("result").asText()).isEqualTo("differs");
       assertThat(diff.path("records")).hasSize(1);
       assertThat(diff.path("more").asBoolean()).isTrue();
@@ -81,19 +81,19 @@ class MemberDiffTest {
       assertThat(record.at("/second/lastAccessMs").asLong())
           .isEqualTo(record.at("/first/lastAccessMs").asLong() + 1000);
 
-      assertThat(bad.runCtl("diff", leader.name(), good.name()).exit()).isZero();
+      assertThat(bad.runCtl("diff", leader.name(), good.name()).exitCode()).isZero();
       ExternalCommand.Result digest = good.runCtl("digest");
-      assertThat(digest.exit()).isEqualTo(65);
-      assertThat(digest.out().lines())
+      assertThat(digest.exitCode()).isEqualTo(65);
+      assertThat(digest.stdout().lines())
           .anyMatch(line -> line.startsWith("http") && line.contains("differs"));
       cluster.awaitThat("status says so", () -> leader.hasWarning("digest-differs"));
-      assertThat(leader.runCtl("status").out()).contains("NOT IN SYNC");
+      assertThat(leader.runCtl("status").stdout()).contains("NOT IN SYNC");
 
-      assertThat(good.runCtl("diff", leader.name(), "nobody").exit()).isEqualTo(64);
+      assertThat(good.runCtl("diff", leader.name(), "nobody").exitCode()).isEqualTo(64);
       bad.kill();
       ExternalCommand.Result away = good.runCtl("diff", leader.name(), bad.name());
-      assertThat(away.exit()).as("%s", away).isEqualTo(75);
-      assertThat(away.err()).contains(bad.name());
+      assertThat(away.exitCode()).as("%s", away).isEqualTo(75);
+      assertThat(away.stderr()).contains(bad.name());
     }
   }
 }

@@ -100,6 +100,6 @@ class OperationsTest {
    * degraded during a procedure.
    */
   private static boolean isAcceptableExit(ExternalCommand.Result result, String subcommand) {
-    return result.exit() == 0 || subcommand.equals("status") && result.exit() == 1;
+    return result.exitCode() == 0 || subcommand.equals("status") && result.exitCode() == 1;
   }
 }

@@ -44,9 +44,9 @@ class OperatorTest {
   void showModePrintsMasterOnLeaderAndBackupOnFollowers() {
     DaemonMember leader = cluster.awaitLeader();
 
-    assertThat(leader.runCtl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
+    assertThat(leader.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("master\n");
     for (DaemonMember follower : cluster.followers()) {
-      assertThat(follower.runCtl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
+      assertThat(follower.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("backup\n");
     }
   }
 
@@ -75,11 +75,11 @@ class OperatorTest {
     assertThat(follower.daemon().awaitExit()).isZero();
     ExternalCommand.Result text = follower.runCtl("status");
     ExternalCommand.Result json = follower.runCtl("-o", "json", "status");
-    assertThat(text.exit()).isEqualTo(3);
-    assertThat(text.err()).contains("not running");
-    assertThat(json.exit()).isEqualTo(3);
-    assertThat(json.out()).isEqualTo("{\"version\":1,\"error\":\"not-running\"}\n");
-    assertThat(follower.runCtl("show", "mode").exit()).isEqualTo(69);
+    assertThat(text.exitCode()).isEqualTo(3);
+    assertThat(text.stderr()).contains("not running");
+    assertThat(json.exitCode()).isEqualTo(3);
+    assertThat(json.stdout()).isEqualTo("{\"version\":1,\"error\":\"not-running\"}\n");
+    assertThat(follower.runCtl("show", "mode").exitCode()).isEqualTo(69);
     follower.start();
     cluster.awaitConvergence();
   }
@@ -97,13 +97,13 @@ class OperatorTest {
   }
 
   @Test
-  void stopCommandPausesFarmReplicationClusterWideAndKeepsSessions() {
+  void stopCommandPausesReplicationOfAFarmEvenAfterLeaderChange() {
     DaemonMember leader = cluster.awaitLeader();
     leader.pound("f2").generateTraffic("kept-", 50);
     int held = leader.pound("f2").sessions().size();
     cluster.awaitThat("f2 is held", () -> sessions(leader, "f2") >= 50);
 
-    assertThat(cluster.followers().get(0).runCtl("stop", "http", "f2").assertSuccess().out())
+    assertThat(cluster.followers().get(0).runCtl("stop", "http", "f2").assertSuccess().stdout())
         .isEqualTo("http farm removed\n");
     cluster.awaitThat("f2 is not ingested", () -> !ingests(leader, "f2"));
     leader.pound("f2").generateTraffic("unseen-", 50);
@@ -113,7 +113,7 @@ class OperatorTest {
 
     assertThat(ingests(next, "f2")).as("the next leader leaves f2 alone too").isFalse();
     assertThat(sessions(next, "f2")).isEqualTo(held);
-    assertThat(next.runCtl("start", "http", "f2").assertSuccess().out())
+    assertThat(next.runCtl("start", "http", "f2").assertSuccess().stdout())
         .contains("http farm added");
     cluster.awaitThat("f2 is ingested again", () -> ingests(next, "f2"));
   }
@@ -129,8 +129,8 @@ class OperatorTest {
     ExternalCommand.Result result =
         cluster.followers().get(0).runCtl("clear", "http", "f2").assertSuccess();
 
-    assertThat(result.out()).isEmpty();
-    assertThat(result.err()).contains("HTTP", "farm f2");
+    assertThat(result.stdout()).isEmpty();
+    assertThat(result.stderr()).contains("HTTP", "farm f2");
     cluster.awaitThat(
         "f2 is empty everywhere",
         () -> cluster.members().stream().allMatch(member -> sessions(member, "f2") == 0));
@@ -145,17 +145,17 @@ class OperatorTest {
     for (String command : new String[] {"stop", "clear"}) {
       ExternalCommand.Result result = follower.runCtl(command, "http", "f11");
 
-      assertThat(result.exit()).as(command).isEqualTo(65);
-      assertThat(result.out()).as(command).isEmpty();
-      assertThat(result.err()).as(command).contains("f11", "f1, f2");
+      assertThat(result.exitCode()).as(command).isEqualTo(65);
+      assertThat(result.stdout()).as(command).isEmpty();
+      assertThat(result.stderr()).as(command).contains("f11", "f1, f2");
     }
-    assertThat(follower.runCtl("clear", "recent", "table", "T11").exit()).isEqualTo(65);
+    assertThat(follower.runCtl("clear", "recent", "table", "T11").exitCode()).isEqualTo(65);
   }
 
   @Test
   void unknownOrIncompleteCommandExitsWithUsageError() {
-    assertThat(cluster.members().get(0).runCtl("dance").exit()).isEqualTo(64);
-    assertThat(cluster.members().get(0).runCtl("start", "http").exit()).isEqualTo(64);
+    assertThat(cluster.members().get(0).runCtl("dance").exitCode()).isEqualTo(64);
+    assertThat(cluster.members().get(0).runCtl("start", "http").exitCode()).isEqualTo(64);
   }
 
   private static int sessions(DaemonMember member, String farm) {

@@ -42,7 +42,7 @@ class PurgeTest {
   }
 
   @Test
-  void purgeRemovesTheKeyFromEveryFileOfEveryMember() throws IOException {
+  void purgeErasesSessionKeyFromDiskOnEveryMember() throws IOException {
     cluster =
         ClusterSpec.inDirectory(dir)
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", SMALL_FILES)
@@ -61,10 +61,10 @@ class PurgeTest {
     }
 
     ExternalCommand.Result dry = leader.runCtl("purge", "--key", KEY, "--dry-run").assertSuccess();
-    assertThat(dry.out()).isEqualTo("would purge 1 record: http f1 1\n");
+    assertThat(dry.stdout()).isEqualTo("would purge 1 record: http f1 1\n");
     ExternalCommand.Result first = stays.runCtl("-o", "json", "purge", "--key", KEY);
-    assertThat(first.exit()).as(first.out() + first.err()).isEqualTo(75);
-    JsonNode report = JSON.readTree(first.out());
+    assertThat(first.exitCode()).as(first.stdout() + first.stderr()).isEqualTo(75);
+    JsonNode report = JSON.readTree(first.stdout());
     JsonSchema.of("purge").assertValid(report);
     assertThat(report.path("result").asText()).isEqualTo("incomplete");
     assertThat(report.at("/scopes/0/records").asInt()).isEqualTo(1);
@@ -79,8 +79,8 @@ class PurgeTest {
     cluster.awaitSessions("f1", 50);
     cluster.awaitThat("its files hold it no more", () -> filesWith(KEY, away).isEmpty());
     cluster.awaitThat(
-        "all members have told so", () -> leader.runCtl("purge", "--key", KEY).exit() == 0);
-    assertThat(leader.runCtl("show", "http").assertSuccess().out())
+        "all members have told so", () -> leader.runCtl("purge", "--key", KEY).exitCode() == 0);
+    assertThat(leader.runCtl("show", "http").assertSuccess().stdout())
         .contains("bob-0")
         .doesNotContain(KEY);
     // The Pounds still hold the purged session, and the restarted daemons have only the snapshot
@@ -91,7 +91,7 @@ class PurgeTest {
       transferLeadershipTo(next);
       next.pound("f1").generateTraffic(next.name() + "-", 1);
       cluster.awaitSessions("f1", ++sessions);
-      assertThat(next.runCtl("show", "http").assertSuccess().out())
+      assertThat(next.runCtl("show", "http").assertSuccess().stdout())
           .contains("bob-0")
           .doesNotContain(KEY);
     }
@@ -105,7 +105,7 @@ class PurgeTest {
     restartDaemons();
     cluster.awaitLeader().pound("f1").generateTraffic("carol-", 1);
     cluster.awaitThat(
-        "carol is replicated", () -> leader.runCtl("show", "http").out().contains("carol-0"));
+        "carol is replicated", () -> leader.runCtl("show", "http").stdout().contains("carol-0"));
     cluster.awaitSessions("f1", 1);
     for (DaemonMember member : cluster.members()) {
       assertThat(member.readDaemonLog()).as("the log of " + member.name()).doesNotContain(KEY);
@@ -118,7 +118,7 @@ class PurgeTest {
   }
 
   private void transferLeadershipTo(DaemonMember next) {
-    cluster.awaitThat("it takes over", () -> next.runCtl("switch", "master").exit() == 0);
+    cluster.awaitThat("it takes over", () -> next.runCtl("switch", "master").exitCode() == 0);
     cluster.awaitThat(next.name() + " collects", () -> cluster.awaitLeader() == next);
   }
 

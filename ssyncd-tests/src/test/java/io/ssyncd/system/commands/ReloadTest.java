@@ -42,7 +42,7 @@ class ReloadTest {
       leader.pound("f1").generateTraffic("client-", 50);
       leader.pound("f2").generateTraffic("early-", 20);
       cluster.awaitSessions("f1", 50);
-      assertThat(leader.runCtl("reload").assertSuccess().out())
+      assertThat(leader.runCtl("reload").assertSuccess().stdout())
           .startsWith("No settings have changed.\n");
 
       Path hook = hook();
@@ -54,9 +54,9 @@ class ReloadTest {
                 + hook
                 + "\" }\nhttp.thinning.fraction = 10\npromotion.deadline = 7 s");
         ExternalCommand.Result result = each.runCtl("-o", "json", "reload").assertSuccess();
-        JsonSchema.of("reload").assertValid(new ObjectMapper().readTree(result.out()));
-        assertThat(result.out()).contains("hooks.any", "http.farms.f2", "http.thinning.fraction");
-        assertThat(each.runCtl("reload").assertSuccess().out())
+        JsonSchema.of("reload").assertValid(new ObjectMapper().readTree(result.stdout()));
+        assertThat(result.stdout()).contains("hooks.any", "http.farms.f2", "http.thinning.fraction");
+        assertThat(each.runCtl("reload").assertSuccess().stdout())
             .startsWith("needs a restart: promotion.deadline\n");
       }
       cluster.awaitSessions("f2", 20);
@@ -69,8 +69,8 @@ class ReloadTest {
 
       next.replaceInConfigFile("promotion.deadline = 7 s", "promotion.deadline = soon");
       ExternalCommand.Result refused = next.runCtl("reload");
-      assertThat(refused.exit()).isEqualTo(78);
-      assertThat(refused.err()).contains("ssyncd.conf:", "promotion.deadline");
+      assertThat(refused.exitCode()).isEqualTo(78);
+      assertThat(refused.stderr()).contains("ssyncd.conf:", "promotion.deadline");
     }
   }
 

@@ -66,16 +66,16 @@ class SnapshotFileTest {
       assertThat(files.map(Path::toString)).noneMatch(name -> name.endsWith(".part"));
     }
     ExternalCommand.Result again = follower.runCtl("snapshot", "save", file.toString());
-    assertThat(again.exit()).isEqualTo(73);
-    assertThat(again.err()).contains("--force");
+    assertThat(again.exitCode()).isEqualTo(73);
+    assertThat(again.stderr()).contains("--force");
     JsonNode saved =
         JSON.readTree(
             follower
                 .runCtl("-o", "json", "snapshot", "save", "--force", file.toString())
                 .assertSuccess()
-                .out());
+                .stdout());
     assertThat(saved.path("http").asInt()).isEqualTo(SESSIONS);
-    assertThat(follower.runCtl("snapshot", "save", "/nowhere/at/all").exit()).isEqualTo(73);
+    assertThat(follower.runCtl("snapshot", "save", "/nowhere/at/all").exitCode()).isEqualTo(73);
   }
 
   @Test
@@ -87,9 +87,9 @@ class SnapshotFileTest {
 
     ExternalCommand.Result refused = follower.runCtl("snapshot", "restore", damaged.toString());
 
-    assertThat(refused.exit()).isEqualTo(65);
-    assertThat(refused.err()).contains("before byte ");
-    assertThat(follower.runCtl("snapshot", "restore", dir.resolve("absent").toString()).exit())
+    assertThat(refused.exitCode()).isEqualTo(65);
+    assertThat(refused.stderr()).contains("before byte ");
+    assertThat(follower.runCtl("snapshot", "restore", dir.resolve("absent").toString()).exitCode())
         .isEqualTo(66);
     cluster.awaitSessions("f1", SESSIONS);
   }
@@ -110,12 +110,12 @@ class SnapshotFileTest {
     ExternalCommand.Result restored =
         follower.runCtl("snapshot", "restore", file.toString()).assertSuccess();
 
-    assertThat(restored.err()).contains("restored " + SESSIONS + " HTTP sessions");
+    assertThat(restored.stderr()).contains("restored " + SESSIONS + " HTTP sessions");
     cluster.awaitLeader();
     cluster.awaitSessions("f1", SESSIONS);
     assertThat(leader.pound("f1").sessions()).containsAll(before);
-    assertThat(follower.runCtl("digest").exit()).isZero();
-    assertThat(follower.runCtl("snapshot", "abandon").assertSuccess().err())
+    assertThat(follower.runCtl("digest").exitCode()).isZero();
+    assertThat(follower.runCtl("snapshot", "abandon").assertSuccess().stderr())
         .contains("no unfinished restore");
   }
 }

@@ -97,8 +97,8 @@ class ToolTest {
   }
 
   private static JsonNode json(ExternalCommand.Result result) throws IOException {
-    assertThat(result.out()).as("%s", result).endsWith("}\n");
-    return JSON.readTree(result.out());
+    assertThat(result.stdout()).as("%s", result).endsWith("}\n");
+    return JSON.readTree(result.stdout());
   }
 
   /** Runs a command and validates its JSON output against the given section of the manual. */
@@ -107,7 +107,7 @@ class ToolTest {
     List<String> arguments = new ArrayList<>(List.of("-o", "json"));
     arguments.addAll(List.of(subcommand));
     ExternalCommand.Result result = follower.runCtl(arguments.toArray(String[]::new));
-    assertThat(result.exit()).as("%s", result).isEqualTo(exit);
+    assertThat(result.exitCode()).as("%s", result).isEqualTo(exit);
     JsonNode document = json(result);
     JsonSchema.of(section).assertValid(document);
     return document;
@@ -155,9 +155,9 @@ class ToolTest {
   @Test
   @Order(2)
   void statusPrintsShortSummaryWithinEightyColumns() {
-    cluster.awaitThat("healthy", () -> follower.runCtl("status").exit() == 0);
+    cluster.awaitThat("healthy", () -> follower.runCtl("status").exitCode() == 0);
 
-    String text = follower.runCtl("status").assertSuccess().out();
+    String text = follower.runCtl("status").assertSuccess().stdout();
 
     assertThat(text.lines()).allSatisfy(line -> assertThat(line).hasSizeLessThan(81));
     assertThat(text)
@@ -167,27 +167,27 @@ class ToolTest {
         .containsPattern(leader.name() + " +leader +ready +\\d+ s ago")
         .doesNotContain("INGESTING", "epoch")
         .contains("http f1");
-    assertThat(follower.runCtl("status", "--verbose").assertSuccess().out())
+    assertThat(follower.runCtl("status", "--verbose").assertSuccess().stdout())
         .contains("INGESTING", "epoch");
-    assertThat(follower.runCtl("health").assertSuccess().out()).isEqualTo("healthy\n");
+    assertThat(follower.runCtl("health").assertSuccess().stdout()).isEqualTo("healthy\n");
   }
 
   @Test
   @Order(3)
   void topWithoutTerminalPrintsOnePlainTextReport() {
-    String text = follower.runCtl("top", "--interval", "1").assertSuccess().out();
+    String text = follower.runCtl("top", "--interval", "1").assertSuccess().stdout();
 
     assertThat(text.lines()).allSatisfy(line -> assertThat(line).hasSizeLessThan(81));
     assertThat(text).doesNotContain("\u001b").doesNotContain(SECRET);
     assertThat(text).contains("Per second: ", "http f1", "10.1.1.1", "LEADER CHANGES");
-    assertThat(follower.runCtl("top", "--interval", "0").exit()).isEqualTo(64);
+    assertThat(follower.runCtl("top", "--interval", "0").exitCode()).isEqualTo(64);
   }
 
   @Test
   @Order(4)
   void findShowsTheRecordAndTheLogIndexThatCreatedIt() throws IOException {
     ExternalCommand.Result text = follower.runCtl("find", "client-7");
-    assertThat(text.assertSuccess().out())
+    assertThat(text.assertSuccess().stdout())
         .contains("http f1, port ", "key client-7", "backend ", "at log index ");
     JsonNode entry = json(follower.runCtl("-o", "json", "find", "192.0.2.1")).at("/matches/0");
     assertThat(entry.path("kind").asText()).isEqualTo("recent");
@@ -195,16 +195,16 @@ class ToolTest {
     assertThat(entry.at("/since/index").asLong()).isPositive();
 
     ExternalCommand.Result none = follower.runCtl("find", "--kind", "http", "192.0.2.1");
-    assertThat(none.exit()).isEqualTo(1);
-    assertThat(none.err()).contains("No record matches");
-    assertThat(follower.runCtl("find", "--scope", "basic", "client-7").exit()).isEqualTo(1);
+    assertThat(none.exitCode()).isEqualTo(1);
+    assertThat(none.stderr()).contains("No record matches");
+    assertThat(follower.runCtl("find", "--scope", "basic", "client-7").exitCode()).isEqualTo(1);
   }
 
   @Test
   @Order(5)
   void historyCommandShowsSessionChangesAndSearchedRaftIndexRange() throws IOException {
     leader.pound("f1").runSimulatorCommand("request 0/0 moving");
-    cluster.awaitThat("it is held", () -> follower.runCtl("find", "moving").exit() == 0);
+    cluster.awaitThat("it is held", () -> follower.runCtl("find", "moving").exitCode() == 0);
 
     JsonNode history = json(follower.runCtl("-o", "json", "history", "moving"));
 
@@ -214,9 +214,9 @@ class ToolTest {
     JsonNode found = json(follower.runCtl("-o", "json", "find", "moving")).at("/matches/0");
     assertThat(changes.path(0).path("index")).isEqualTo(found.at("/since/index"));
     assertThat(found.at("/since/certain").asBoolean()).isTrue();
-    assertThat(follower.runCtl("history", "moving").assertSuccess().out())
+    assertThat(follower.runCtl("history", "moving").assertSuccess().stdout())
         .contains("index 1 to ", " put ", "backend ");
-    assertThat(follower.runCtl("history", "--limit", "0", "moving").exit()).isEqualTo(64);
+    assertThat(follower.runCtl("history", "--limit", "0", "moving").exitCode()).isEqualTo(64);
   }
 
   @Test
@@ -225,17 +225,17 @@ class ToolTest {
     for (String subcommand : List.of("find", "history")) {
       for (String format : List.of("text", "json")) {
         ExternalCommand.Result result = follower.runCtl("-o", format, subcommand, SECRET);
-        assertThat(result.assertSuccess().out())
+        assertThat(result.assertSuccess().stdout())
             .as(subcommand)
             .contains("basic")
             .doesNotContain("secret\"")
             .doesNotContain(SECRET);
       }
     }
-    assertThat(follower.runCtl("find", SECRET).out()).contains("(secret key hidden)");
+    assertThat(follower.runCtl("find", SECRET).stdout()).contains("(secret key hidden)");
     String name =
         json(follower.runCtl("-o", "json", "find", SECRET)).at("/matches/0/name").asText();
-    assertThat(follower.runCtl("find", name).assertSuccess().out())
+    assertThat(follower.runCtl("find", name).assertSuccess().stdout())
         .as("by its name")
         .contains("http basic");
   }
@@ -265,7 +265,7 @@ class ToolTest {
       assertThat(change.path("key").isNull()).isTrue();
       assertThat(line).doesNotContain("hidden");
     }
-    assertThat(follower.runCtl("watch", "--op", "vanish").exit()).isEqualTo(64);
+    assertThat(follower.runCtl("watch", "--op", "vanish").exitCode()).isEqualTo(64);
   }
 
   /** Runs {@code ssyncdctl watch} in a separate process. */
@@ -303,17 +303,17 @@ class ToolTest {
     third.kill();
     cluster.awaitThat("the leader misses it", () -> leader.hasWarning("member-unreachable"));
     ExternalCommand.Result refused = leader.runCtl("drain");
-    assertThat(refused.exit()).as("%s", refused).isEqualTo(75);
-    assertThat(refused.err()).contains("break the quorum", "--force");
+    assertThat(refused.exitCode()).as("%s", refused).isEqualTo(75);
+    assertThat(refused.stderr()).contains("break the quorum", "--force");
     assertThat(leader.isAlive()).isTrue();
 
     third.start();
-    cluster.awaitThat("all are back", () -> leader.runCtl("health").exit() == 0);
+    cluster.awaitThat("all are back", () -> leader.runCtl("health").exitCode() == 0);
     ExternalCommand.Result drained = leader.runCtl("drain");
-    assertThat(drained.assertSuccess().out()).contains(" is serving.");
+    assertThat(drained.assertSuccess().stdout()).contains(" is serving.");
     assertThat(leader.daemon().awaitExit()).isZero();
     DaemonMember next = cluster.awaitLeader();
-    assertThat(drained.out()).startsWith(next.name());
+    assertThat(drained.stdout()).startsWith(next.name());
     assertThat(json(next.runCtl("-o", "json", "status")).at("/failovers/0/to").asText())
         .isEqualTo(next.name());
 

@@ -79,11 +79,11 @@ class WriteTest {
         "it is connected", () -> FarmStatusJson.of(follower, "f1").path("connected").asBoolean());
 
     ExternalCommand.Result text = follower.runCtl("write", "http");
-    JsonNode report = JSON.readTree(follower.runCtl("-o", "json", "write", "http").out());
+    JsonNode report = JSON.readTree(follower.runCtl("-o", "json", "write", "http").stdout());
 
-    assertThat(text.exit()).isEqualTo(65);
-    assertThat(text.out()).isEqualTo("error writing http session data\n");
-    assertThat(text.err())
+    assertThat(text.exitCode()).isEqualTo(65);
+    assertThat(text.stdout()).isEqualTo("error writing http session data\n");
+    assertThat(text.stderr())
         .contains("9990 written", "10 refused")
         .contains("refused, unknown-service: 4")
         .contains("refused, disabled-backend: 3")
@@ -93,7 +93,7 @@ class WriteTest {
     assertThat(scope.path("applied").asInt()).isZero();
     assertThat(scope.path("refused").asInt()).isEqualTo(refused.size());
     assertThat(namesIn(scope)).isEqualTo(names(follower, refused));
-    assertThat(text.err()).doesNotContain("no-service-").doesNotContain("moved-");
+    assertThat(text.stderr()).doesNotContain("no-service-").doesNotContain("moved-");
     assertThat(other.isAlive()).isTrue();
     assertThat(other.sessions()).filteredOn(s -> s.lastAccess() != 1).hasSize(GOOD);
   }
@@ -133,7 +133,7 @@ class WriteTest {
   private static Set<String> names(DaemonMember member, List<String> keys) throws Exception {
     JsonNode shown =
         JSON.readTree(
-            member.runCtl("-o", "json", "show", "http", "--reveal").assertSuccess().out());
+            member.runCtl("-o", "json", "show", "http", "--reveal").assertSuccess().stdout());
     return StreamSupport.stream(shown.path("items").spliterator(), false)
         .filter(session -> keys.contains(session.path("key").asText()))
         .map(session -> session.path("name").asText())
@@ -158,15 +158,15 @@ class WriteTest {
     DaemonMember alone = cluster.followers().get(0);
     cluster.killAll();
     alone.start();
-    cluster.awaitThat("it answers", () -> alone.runCtl("status").exit() == 2);
+    cluster.awaitThat("it answers", () -> alone.runCtl("status").exitCode() == 2);
 
     ExternalCommand.Result text = alone.runCtl("write", "--last-known", "http");
     JsonNode report =
-        JSON.readTree(alone.runCtl("-o", "json", "write", "--last-known", "http").out());
+        JSON.readTree(alone.runCtl("-o", "json", "write", "--last-known", "http").stdout());
 
-    assertThat(text.exit()).isEqualTo(75);
-    assertThat(text.out()).isEqualTo("error writing http session data\n");
-    assertThat(text.err()).contains("has no snapshot");
+    assertThat(text.exitCode()).isEqualTo(75);
+    assertThat(text.stdout()).isEqualTo("error writing http session data\n");
+    assertThat(text.stderr()).contains("has no snapshot");
     assertThat(report.path("result").asText()).isEqualTo("unavailable");
     assertThat(report.path("index").asLong()).isZero();
     assertThat(java.nio.file.Files.readString(alone.trackFile(), StandardCharsets.US_ASCII))

@@ -31,7 +31,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
     DaemonMember live = data.awaitServing();
     data.disk(live).runShell("btrfs subvolume create www/nested").assertSuccess();
 
-    assertThat(data.otherBalancer(live).runCtl("switch", "master").exit()).isEqualTo(75);
+    assertThat(data.otherBalancer(live).runCtl("switch", "master").exitCode()).isEqualTo(75);
 
     assertThat(live.hasWarning("data-nested")).isTrue();
     assertThat(data.awaitServing()).isSameAs(live);
@@ -45,7 +45,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
     data.disk(live).runShell("mount --mkdir -t tmpfs none www/mounted").assertSuccess();
     data.retryUntilSuccess(live, DatasetTestCluster.datasetRequest("data-snapshot"));
 
-    assertThat(live.runCtl("status").out()).contains("www/mounted");
+    assertThat(live.runCtl("status").stdout()).contains("www/mounted");
     awaitOnEveryMember("lacks the subvolumes or mounts");
 
     data.disk(live).runShell("umount www/mounted; rmdir www/mounted").assertSuccess();

@@ -81,7 +81,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   }
 
   @Test
-  void divergentWritesOnFormerLeaderAreKeptAsPreservedCopy() throws IOException {
+  void formerLeaderSavesUnreplicatedWritesInASeparateCopy() throws IOException {
     DaemonMember old = killServingMember();
     data.disk(old)
         .runShell("echo alone | tee www/index >www/child/alone; sync www/index www/child/alone")
@@ -153,7 +153,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
 
   @ParameterizedTest
   @CsvSource({"AFTER,SNAPSHOT", "AMID,SEND", "AMID,RECEIVE", "AFTER,GO_LIVE", "AFTER,STEP_DOWN"})
-  void killDuringReplicationStepLosesNoData(String moment, DatasetTestDisk.Step step)
+  void killDuringSnapshotReplicationOrHandoverLosesNoData(String moment, DatasetTestDisk.Step step)
       throws IOException {
     Set<String> copied = data.expectedContents();
     DaemonMember successor = data.otherBalancer(data.awaitServing());
@@ -201,9 +201,9 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
     "BEFORE,GO_LIVE",
     "BEFORE,STEP_DOWN"
   })
-  void killBeforeOrAfterReplicationStepLosesNoData(String moment, DatasetTestDisk.Step step)
+  void killBetweenReplicationOrHandoverStepsLosesNoData(String moment, DatasetTestDisk.Step step)
       throws IOException {
-    killDuringReplicationStepLosesNoData(moment, step);
+    killDuringSnapshotReplicationOrHandoverLosesNoData(moment, step);
   }
 
   @Tag("soak")

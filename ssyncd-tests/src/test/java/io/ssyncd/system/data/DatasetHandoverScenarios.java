@@ -45,8 +45,8 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
             .readTree(runCtlWithRetry(standby, "-o", "json", "data", "pull", DatasetTestDisk.SET));
     assertThat(data.disk(standby).generationContents(pulled.path("generation").asText()))
         .isEqualTo(data.expectedContents());
-    assertThat(standby.runCtl("data").out()).contains(DatasetTestDisk.SET, "lb1", "lb2", "lb3");
-    assertThat(standby.runCtl("data", "start", DatasetTestDisk.SET).exit()).isNotZero();
+    assertThat(standby.runCtl("data").stdout()).contains(DatasetTestDisk.SET, "lb1", "lb2", "lb3");
+    assertThat(standby.runCtl("data", "start", DatasetTestDisk.SET).exitCode()).isNotZero();
     data.setMaintenanceMode(standby, "off");
     data.awaitAllWritesReplicated();
   }

@@ -116,9 +116,9 @@ abstract class DatasetScenarioFixture {
     return cluster
         .await(
             "an answer to " + List.of(words),
-            () -> Optional.of(on.runCtl(words)).filter(result -> result.exit() != 75))
+            () -> Optional.of(on.runCtl(words)).filter(result -> result.exitCode() != 75))
         .assertSuccess()
-        .out();
+        .stdout();
   }
 
   /**

@@ -118,7 +118,7 @@ final class DatasetTestCluster implements AutoCloseable {
         () -> {
           transferLeadershipTo(first);
           return status(first).hasNonNull("live")
-              || first.runCtl("data", "start", DatasetTestDisk.SET).exit() == 0;
+              || first.runCtl("data", "start", DatasetTestDisk.SET).exitCode() == 0;
         });
   }
 
@@ -174,7 +174,7 @@ final class DatasetTestCluster implements AutoCloseable {
   static Optional<JsonNode> tryRequest(DaemonMember member, ObjectNode request) {
     try {
       return Optional.of(ControlCall.send(member.controlSocket(), request, DaemonCluster.TIMEOUT))
-          .filter(reply -> reply.exit() == 0)
+          .filter(reply -> reply.exitCode() == 0)
           .map(ControlCall.Reply::result);
     } catch (IOException unavailable) {
       return Optional.empty();
@@ -300,8 +300,8 @@ final class DatasetTestCluster implements AutoCloseable {
             disk.livePath().toString(),
             file,
             Integer.toString(bytes));
-    assertThat(result.exit()).as("on %s: %s", on.name(), result).isIn(0, 75);
-    return result.exit() == 0;
+    assertThat(result.exitCode()).as("on %s: %s", on.name(), result).isIn(0, 75);
+    return result.exitCode() == 0;
   }
 
   /** Returns the {@code sha256sum} lines of all files that the test has written to the dataset. */

@@ -45,11 +45,11 @@ class MinFreeTest {
       for (DaemonMember member : data.balancers()) {
         data.cluster.awaitThat(
             "no generation has the file",
-            () -> data.disk(member).runShell("find . -name bulk").out().isEmpty());
-        assertThat(data.disk(member).runShell("find . -name 'www@*'").out())
+            () -> data.disk(member).runShell("find . -name bulk").stdout().isEmpty());
+        assertThat(data.disk(member).runShell("find . -name 'www@*'").stdout())
             .contains("www@ssyncd-");
       }
-      assertThat(leader.runCtl("data").exit()).isEqualTo(65);
+      assertThat(leader.runCtl("data").exitCode()).isEqualTo(65);
     }
   }
 }

@@ -34,7 +34,7 @@ class WithoutDataTest {
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "-Xlog:class+load:file=" + classes);
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember member = cluster.start().awaitLeader();
-      assertThat(member.sendRequest(ControlCall.newRequest("reload")).exit()).isZero();
+      assertThat(member.sendRequest(ControlCall.newRequest("reload")).exitCode()).isZero();
       assertThat(ListeningSockets.of(member.daemon().pid()))
           .containsExactly("tcp " + member.address());
       member.stop();
@@ -59,7 +59,7 @@ class WithoutDataTest {
 
       DaemonMember witness = data.cluster.member("w");
       assertThat(DatasetTestCluster.status(oldLeader).path("copies")).hasSize(1);
-      assertThat(data.disk(witness).runShell("ls -A").assertSuccess().out()).isEmpty();
+      assertThat(data.disk(witness).runShell("ls -A").assertSuccess().stdout()).isEmpty();
       assertThat(ListeningSockets.of(witness.daemon().pid())).noneMatch(at -> at.endsWith(":7778"));
     }
   }

@@ -152,7 +152,7 @@ class ChangedFarmTest {
         pound(renamed).restartWithCurrentConfig();
         cluster.awaitThat(
             "the leader names who is not prepared",
-            () -> leader.runCtl("-o", "json", "status").out().contains("member-unprepared"));
+            () -> leader.runCtl("-o", "json", "status").stdout().contains("member-unprepared"));
 
         leader.kill();
         cluster.awaitThat("the other leads", () -> cluster.awaitLeader() == other);
@@ -216,7 +216,7 @@ class ChangedFarmTest {
     }
 
     private static void transferLeadershipTo(DaemonCluster cluster, DaemonMember member) {
-      cluster.awaitThat("it takes over", () -> member.runCtl("switch", "master").exit() == 0);
+      cluster.awaitThat("it takes over", () -> member.runCtl("switch", "master").exitCode() == 0);
       cluster.awaitThat(member.name() + " leads", () -> cluster.awaitLeader() == member);
     }
 

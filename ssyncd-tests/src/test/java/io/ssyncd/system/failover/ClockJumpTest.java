@@ -79,11 +79,11 @@ class ClockJumpTest {
   }
 
   private void awaitMoreAcknowledgedSessions() {
-    long before = acknowledged.countKeysWithPrefix(clients.keyPrefix(leader));
+    long before = acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader));
     cluster.awaitThat(
         "more clients of " + leader.name() + " acknowledged",
         () ->
-            acknowledged.countKeysWithPrefix(clients.keyPrefix(leader))
+            acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader))
                 >= before + SESSIONS_PER_STEP);
   }
 

@@ -95,7 +95,7 @@ class FencedWriteTest {
                 + " of table Z)");
 
     JsonNode report =
-        JSON.readTree(oldLeader.runCtl("-o", "json", "write", "recent").assertSuccess().out());
+        JSON.readTree(oldLeader.runCtl("-o", "json", "write", "recent").assertSuccess().stdout());
     assertThat(report.path("result").asText()).isEqualTo("ok");
     assertThat(countKernelEntries(oldLeader, "Z")).isEqualTo(ENTRIES);
     cluster.awaitRecordCount("recent", "Z", ENTRIES);
@@ -168,7 +168,7 @@ class FencedWriteTest {
     // Pound also applies the sessions that were still in its socket buffer when the daemon was
     // suspended.
     JsonNode report =
-        JSON.readTree(oldLeader.runCtl("-o", "json", "write", "http").assertSuccess().out());
+        JSON.readTree(oldLeader.runCtl("-o", "json", "write", "http").assertSuccess().stdout());
     JsonNode scope = report.path("scopes").path(0);
     assertThat(scope.path("applied").asInt()).as("left over by the old leader").isPositive();
     assertThat(scope.path("applied").asInt() + scope.path("unchanged").asInt()).isEqualTo(SESSIONS);

@@ -78,7 +78,7 @@ class KillRoundsTest extends LoadedClusterFixture {
     cluster.awaitThat(
         SESSIONS_PER_STEP + " more clients of " + leader.name() + " acknowledged",
         () ->
-            acknowledged.countKeysWithPrefix(clients.keyPrefix(leader))
+            acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader))
                 >= baseline + SESSIONS_PER_STEP);
   }
 
@@ -99,10 +99,10 @@ class KillRoundsTest extends LoadedClusterFixture {
     DaemonMember follower = cluster.followers().get(0);
     long killed = System.nanoTime();
     follower.simulatePowerLoss();
-    long before = acknowledged.countKeysWithPrefix(clients.keyPrefix(leader));
+    long before = acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader));
     cluster.awaitThat(
         "another client acknowledged",
-        () -> acknowledged.countKeysWithPrefix(clients.keyPrefix(leader)) > before);
+        () -> acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader)) > before);
     followerLossPauses.add(killed, System.nanoTime());
     awaitMoreAcknowledged(leader, before);
   }
@@ -110,7 +110,7 @@ class KillRoundsTest extends LoadedClusterFixture {
   private void killBothFollowers(DaemonMember leader) {
     List<DaemonMember> followers = cluster.followers();
     followers.get(0).simulatePowerLoss();
-    awaitMoreAcknowledged(leader, acknowledged.countKeysWithPrefix(clients.keyPrefix(leader)));
+    awaitMoreAcknowledged(leader, acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader)));
     followers.get(1).simulatePowerLoss();
     cluster.await(
         "the leader says that it is alone and does not ingest",

@@ -55,7 +55,7 @@ class KilledLeaderTest {
 
       assertThat(successor.pound("f1").sessions()).isEqualTo(before);
       cluster.awaitSessions("f1", SESSIONS);
-      assertThat(successor.runCtl("show", "mode").out()).isEqualTo("master\n");
+      assertThat(successor.runCtl("show", "mode").stdout()).isEqualTo("master\n");
       assertOldLeaderRejoinsAsFollower(cluster, leader);
     }
   }
@@ -67,6 +67,6 @@ class KilledLeaderTest {
         "the old leader follows",
         () -> old.status().filter(s -> s.path("role").asText().equals("follower")));
     cluster.awaitSessions("f1", SESSIONS);
-    assertThat(old.runCtl("show", "mode").out()).isEqualTo("backup\n");
+    assertThat(old.runCtl("show", "mode").stdout()).isEqualTo("backup\n");
   }
 }

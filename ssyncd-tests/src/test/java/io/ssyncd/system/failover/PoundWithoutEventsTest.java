@@ -62,9 +62,9 @@ class PoundWithoutEventsTest {
 
     // The simulated Pound is a single process, so status must advise a restart instead of kill -9.
     ExternalCommand.Result refused = affectedMember.runCtl("switch", "master");
-    assertThat(refused.exit()).as(refused.err()).isEqualTo(75);
-    assertThat(refused.err().replaceAll("\\s+", " ")).contains("(pound-deaf)", "--force");
-    assertThat(affectedMember.runCtl("status").out())
+    assertThat(refused.exitCode()).as(refused.stderr()).isEqualTo(75);
+    assertThat(refused.stderr().replaceAll("\\s+", " ")).contains("(pound-deaf)", "--force");
+    assertThat(affectedMember.runCtl("status").stdout())
         .contains("-> Restart that Pound")
         .doesNotContain("Run kill -9");
     affectedMember.runCtl("switch", "master", "--force").assertSuccess();

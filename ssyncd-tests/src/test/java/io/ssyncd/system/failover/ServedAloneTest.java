@@ -112,7 +112,7 @@ class ServedAloneTest {
   }
 
   @Test
-  void sessionsCreatedWithoutQuorumAreReplicatedEvenIfAnotherMemberIsElected() throws Exception {
+  void sessionsCreatedDuringQuorumLossReachTheNextLeader() throws Exception {
     DaemonMember first = awaitServing();
     first.pound("f1").generateTraffic("before-", BEFORE);
     cluster.awaitSessions("f1", BEFORE);

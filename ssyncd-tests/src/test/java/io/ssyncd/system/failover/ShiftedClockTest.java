@@ -64,7 +64,7 @@ class ShiftedClockTest {
     cluster.start().awaitLeader();
     cluster.awaitThat(
         "lb1 leads",
-        () -> leader.runCtl("switch", "master").exit() == 0 && isIngestingLeader(leader));
+        () -> leader.runCtl("switch", "master").exitCode() == 0 && isIngestingLeader(leader));
     cluster.awaitLeader();
   }
 
@@ -90,7 +90,7 @@ class ShiftedClockTest {
    * milliseconds.
    */
   private static double lastSeenMs(DaemonMember member) {
-    String shown = member.runCtl("-o", "json", "show", "recent", "T4").assertSuccess().out();
+    String shown = member.runCtl("-o", "json", "show", "recent", "T4").assertSuccess().stdout();
     try {
       for (JsonNode item : JSON.readTree(shown).path("items")) {
         if (item.path("address").asText().equals(CLIENT)) {

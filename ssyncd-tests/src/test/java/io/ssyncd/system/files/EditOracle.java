@@ -175,7 +175,7 @@ final class EditOracle {
       assertThat(warnings(status.result(), "files-displaced"))
           .as("files-displaced on %s, for [%s]", member.name(), write)
           .containsAnyOf(copies.toArray(String[]::new));
-      assertThat(status.exit()).as("exit code of status on %s", member.name()).isEqualTo(1);
+      assertThat(status.exitCode()).as("exit code of status on %s", member.name()).isEqualTo(1);
     }
     return Outcome.PRESERVED;
   }
@@ -229,7 +229,7 @@ final class EditOracle {
   void assertHealthy() throws IOException {
     for (DaemonMember member : members) {
       ControlCall.Reply status = member.sendRequest(ControlCall.newRequest("status"));
-      assertThat(status.exit())
+      assertThat(status.exitCode())
           .as("exit code of status on %s, with %s", member.name(), status.result().get("warnings"))
           .isZero();
     }

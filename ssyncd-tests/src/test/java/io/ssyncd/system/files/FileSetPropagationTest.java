@@ -141,8 +141,8 @@ class FileSetPropagationTest {
     Files.writeString(elsewhere.resolve("names"), sets.path().resolve("none").toString());
     ExternalCommand.Result refused =
         sets.publish(author, "--force", "--from", elsewhere.toString());
-    assertThat(refused.exit()).isEqualTo(REFUSED);
-    assertThat(refused.out()).contains("it names nothing right");
+    assertThat(refused.exitCode()).isEqualTo(REFUSED);
+    assertThat(refused.stdout()).contains("it names nothing right");
     assertThat(newestVersion()).as("its own host refused it").isEqualTo(before);
     assertThat(sets.readFile(author, "new")).isEqualTo("the right one");
   }
@@ -165,8 +165,8 @@ class FileSetPropagationTest {
     try {
       sets.cluster.awaitThat("half is written", () -> sets.readFile(author, "slow").equals("half"));
       ExternalCommand.Result now = sets.publish(author);
-      assertThat(now.exit()).as("%s", now).isEqualTo(EXIT_TEMPORARY_FAILURE);
-      assertThat(now.out()).contains("slow");
+      assertThat(now.exitCode()).as("%s", now).isEqualTo(EXIT_TEMPORARY_FAILURE);
+      assertThat(now.stdout()).contains("slow");
       assertThat(members.subList(1, 3))
           .noneMatch(other -> sets.readFile(other, "slow").equals("half"));
     } finally {
@@ -232,8 +232,8 @@ class FileSetPropagationTest {
   private static void assertPublishRejected(DaemonMember author, Path file, String named)
       throws IOException {
     ExternalCommand.Result result = sets.publish(author);
-    assertThat(result.exit()).as("%s", result).isEqualTo(REFUSED);
-    assertThat(result.out()).contains(named);
+    assertThat(result.exitCode()).as("%s", result).isEqualTo(REFUSED);
+    assertThat(result.stdout()).contains(named);
     Files.delete(file);
   }
 }

@@ -66,7 +66,7 @@ class FileSetRecoveryTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"rm -r \"$0\"", "truncate -s 20 \"$0\"/*.pack"})
-  void blobsLostOnAllMembersAreRecreatedSoRollbackStillWorks(String loss) throws Exception {
+  void rollbackWorksAfterAllMembersLoseTheirStoredFileContents(String loss) throws Exception {
     DaemonMember author = members.get(0);
     sets.edit(author, "main", "good");
     sets.awaitEverywhere("main", "good");
@@ -110,7 +110,7 @@ class FileSetRecoveryTest {
   }
 
   @Test
-  void publishingGoodFilesFromAnotherDirectoryOverwritesRejectedLocalEdit() throws Exception {
+  void publishingFromAnotherDirectoryReplacesEditThatFailedValidation() throws Exception {
     DaemonMember author = members.get(0);
     sets.edit(author, "main", "right");
     sets.awaitEverywhere("main", "right");
@@ -129,7 +129,7 @@ class FileSetRecoveryTest {
   }
 
   @Test
-  void immutableFileOnOneMemberRollsBackTheVersionEverywhere() throws Exception {
+  void allMembersRollBackIfOneCannotReplaceAnImmutableFile() throws Exception {
     DaemonMember author = members.get(0);
     sets.edit(author, "main", "changeable");
     sets.awaitEverywhere("main", "changeable");
@@ -138,15 +138,15 @@ class FileSetRecoveryTest {
     Files.writeString(from.resolve("kept"), "as it was");
     String file = sets.fileSetDirectory(members.get(1)).resolve("main").toString();
     assumeTrue(
-        ExternalCommand.run(List.of("chattr", "+i", file)).exit() == 0, "ext4 has such a flag");
+        ExternalCommand.run(List.of("chattr", "+i", file)).exitCode() == 0, "ext4 has such a flag");
     ExternalCommand.Result back;
     try {
       back = sets.publish(author, "--from", from.toString());
     } finally {
       ExternalCommand.run(List.of("chattr", "-i", file)).assertSuccess();
     }
-    assertThat(back.exit()).as("%s", back).isEqualTo(REFUSED);
-    assertThat(back.out()).contains("\"back\"", "lb2");
+    assertThat(back.exitCode()).as("%s", back).isEqualTo(REFUSED);
+    assertThat(back.stdout()).contains("\"back\"", "lb2");
     sets.awaitEverywhere("main", "changeable");
   }
 }

@@ -289,8 +289,8 @@ final class FileSetTestCluster implements AutoCloseable {
 
   static JsonNode parseJsonOutput(ExternalCommand.Result result) {
     try {
-      assertThat(result.out()).as("%s", result).startsWith("{");
-      return JSON.readTree(result.out());
+      assertThat(result.stdout()).as("%s", result).startsWith("{");
+      return JSON.readTree(result.stdout());
     } catch (IOException e) {
       throw new AssertionError(result.toString(), e);
     }

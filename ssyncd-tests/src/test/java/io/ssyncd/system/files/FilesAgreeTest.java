@@ -89,8 +89,8 @@ class FilesAgreeTest {
     ExternalCommand.Result refused =
         sets.publish(members.get(0), "--from", createSourceDirectory());
 
-    assertThat(refused.exit()).isEqualTo(REFUSED);
-    assertThat(refused.out()).contains("lb3", "this host does not want it");
+    assertThat(refused.exitCode()).isEqualTo(REFUSED);
+    assertThat(refused.stdout()).contains("lb3", "this host does not want it");
     assertThat(members).allMatch(member -> sets.readFile(member, "main").equals(first));
     assertThat(sets.readReloadLog()).noneMatch(line -> line.endsWith(second));
 
@@ -100,18 +100,18 @@ class FilesAgreeTest {
   }
 
   @Test
-  void dryRunRunsTheCheckOnAllMembersAndChangesNoFile() throws Exception {
+  void dryRunValidatesFilesOnAllMembersAndChangesNothing() throws Exception {
     String from = createSourceDirectory();
     ExternalCommand.Result dry = sets.publish(members.get(0), "--dry-run", "--from", from);
-    assertThat(dry.assertSuccess().out()).contains("\"result\":\"dry-run\"");
+    assertThat(dry.assertSuccess().stdout()).contains("\"result\":\"dry-run\"");
     sets.scriptControl(members.get(1)).setFlag("refuses");
-    assertThat(sets.publish(members.get(0), "--dry-run", "--from", from).exit()).isEqualTo(REFUSED);
+    assertThat(sets.publish(members.get(0), "--dry-run", "--from", from).exitCode()).isEqualTo(REFUSED);
     sets.scriptControl(members.get(1)).clearFlag("refuses");
     assertThat(members).allMatch(member -> sets.readFile(member, "main").equals(first));
   }
 
   @Test
-  void vipHolderReloadsLast() throws Exception {
+  void vipHolderIsLastToReloadChangedFiles() throws Exception {
     sets.edit(members.get(0), "main", second);
     sets.awaitEverywhere("main", second);
 
@@ -139,7 +139,7 @@ class FilesAgreeTest {
    * the bad version.
    */
   @Test
-  void failedReloadRollsBackAllMembersBeforeTheVipHolderReloads() throws Exception {
+  void vipHolderNeverLoadsFilesThatAnotherMemberFailedToReload() throws Exception {
     DaemonMember one = members.get(0);
     DaemonMember other = members.get(1);
     sets.scriptControl(one).setFlag("hold-reloads");
@@ -162,8 +162,8 @@ class FilesAgreeTest {
     sets.scriptControl(one).releaseBlockedCommands();
     sets.scriptControl(other).releaseBlockedCommands();
 
-    assertThat(written.join().exit()).isEqualTo(REFUSED);
-    assertThat(written.join().out()).contains("\"back\"", "the service does not come up");
+    assertThat(written.join().exitCode()).isEqualTo(REFUSED);
+    assertThat(written.join().stdout()).contains("\"back\"", "the service does not come up");
     sets.scriptControl(one).clearFlag("fails");
     sets.scriptControl(other).clearFlag("fails");
     sets.awaitEverywhere("main", first);
@@ -217,10 +217,10 @@ class FilesAgreeTest {
         "all report it",
         () -> members.stream().allMatch(member -> member.hasWarning("files-displaced")));
     ExternalCommand.Result status = vipHolder.runCtl("status");
-    assertThat(status.exit()).isEqualTo(1);
-    assertThat(status.out().replaceAll("\\s+", " "))
+    assertThat(status.exitCode()).isEqualTo(1);
+    assertThat(status.stdout().replaceAll("\\s+", " "))
         .contains("on " + loser.name() + ", the edit of main ", "/.ssyncd/aside/");
-    assertThat(vipHolder.runCtl("files", "dismiss", FileSetTestCluster.SET).assertSuccess().out())
+    assertThat(vipHolder.runCtl("files", "dismiss", FileSetTestCluster.SET).assertSuccess().stdout())
         .contains(loser.name() + ": 1 copy dismissed");
     sets.cluster.awaitThat(
         "none reports it",
@@ -256,7 +256,7 @@ class FilesAgreeTest {
    * first edit.
    */
   @Test
-  void deployingSameEditToAllMembersDoesNotConflictWithFollowUpEdit() throws Exception {
+  void secondEditCausesNoConflictAfterAllMembersMadeTheSameEdit() throws Exception {
     DaemonMember author = members.get(0);
     DaemonMember ahead = members.get(1);
     sets.scriptControl(ahead).setFlag("hold-checks");

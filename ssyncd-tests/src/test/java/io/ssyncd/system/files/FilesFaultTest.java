@@ -91,7 +91,7 @@ class FilesFaultTest {
     "other, checks",
     "other, reloads"
   })
-  void convergesAfterMemberIsKilledDuringCheckOrReload(String role, String step) throws Exception {
+  void convergesAfterMemberIsKilledDuringValidationOrReload(String role, String step) throws Exception {
     DaemonMember author = memberWithRole("author");
     DaemonMember victim = memberWithRole(role);
     sets.scriptControl(victim).setFlag("hold-" + step);
@@ -220,7 +220,7 @@ class FilesFaultTest {
     sets.cluster.awaitThat("it says so", () -> emptied.hasWarning("files-shrunk"));
     assertThat(members.get(0)).matches(other -> sets.readTree(other).equals(tree));
     ExternalCommand.Result refused = sets.publish(emptied);
-    assertThat(refused.exit()).isEqualTo(65);
+    assertThat(refused.exitCode()).isEqualTo(65);
     sets.publish(emptied, "--force").assertSuccess();
     sets.cluster.awaitThat(
         "all are empty, as somebody wanted", () -> members.stream().allMatch(this::isEmpty));
@@ -288,7 +288,7 @@ class FilesFaultTest {
     DaemonMember left = sets.awaitLeader();
     sets.followers().forEach(DaemonMember::kill);
     sets.edit(left, "main", "broken by hand");
-    assertThat(sets.publish(left).exit()).isEqualTo(75);
+    assertThat(sets.publish(left).exitCode()).isEqualTo(75);
 
     left.runCtl("files", "restore", FileSetTestCluster.SET, "--last-known", "--yes")
         .assertSuccess();

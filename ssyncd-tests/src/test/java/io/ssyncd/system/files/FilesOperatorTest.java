@@ -60,14 +60,14 @@ class FilesOperatorTest {
     List<String> all = new ArrayList<>(List.of("-o", "json", "files", subcommand));
     all.addAll(List.of(words));
     ExternalCommand.Result result = on.runCtl(all.toArray(String[]::new));
-    assertThat(result.exit()).as("%s", result).isEqualTo(exit);
+    assertThat(result.exitCode()).as("%s", result).isEqualTo(exit);
     JsonNode document = FileSetTestCluster.parseJsonOutput(result);
     JsonSchema.of("files " + subcommand).assertValid(document);
     return document;
   }
 
   @Test
-  void filesCommandsMatchJsonSchemaAndRestoreRevertsToEarlierVersion() throws Exception {
+  void outputOfFileSetCommandsMatchesTheJsonSchema() throws Exception {
     runAndCheckSchema(one, DIFFER, "status");
     sets.edit(one, "main", "one\n");
     Files.writeString(sets.fileSetDirectory(one).resolve("gone"), "x");
@@ -117,8 +117,8 @@ class FilesOperatorTest {
       assertThat(member.path("equal").asBoolean())
           .isEqualTo(!member.path("name").asText().equals(other.name()));
     }
-    assertThat(one.runCtl("files", "status").out()).contains("NOT EQUAL", other.name());
-    assertThat(one.runCtl("status").out())
+    assertThat(one.runCtl("files", "status").stdout()).contains("NOT EQUAL", other.name());
+    assertThat(one.runCtl("status").stdout())
         .contains("Files    NOT EQUAL: web differs on " + other.name());
   }
 
@@ -129,7 +129,7 @@ class FilesOperatorTest {
     sets.awaitEverywhere("main", "first");
     for (DaemonMember each : sets.cluster.members()) {
       each.replaceInConfigFile("collect = by-hand", "collect = auto");
-      assertThat(each.runCtl("reload").assertSuccess().out()).doesNotContain("restart");
+      assertThat(each.runCtl("reload").assertSuccess().stdout()).doesNotContain("restart");
     }
     sets.edit(other, "main", "by itself");
     sets.awaitEverywhere("main", "by itself");

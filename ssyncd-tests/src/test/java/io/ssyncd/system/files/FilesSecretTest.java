@@ -94,7 +94,7 @@ class FilesSecretTest {
                 .isEqualTo("rw-------");
           }
         }
-        assertThat(holder.runCtl("files", "diff", FileSetTestCluster.SET, first).out())
+        assertThat(holder.runCtl("files", "diff", FileSetTestCluster.SET, first).stdout())
             .contains("shop.key: changed", "private", "+second")
             .doesNotContain(SECRET);
         assertThat(holder.readDaemonLog()).doesNotContain(SECRET);

@@ -39,11 +39,11 @@ class FilesWithheldTest {
         sets.cluster.awaitThat("the log is reported", () -> author.hasWarning("files-withheld"));
         sets.cluster.awaitThat("the others report it", () -> other.hasWarning("files-withheld"));
         ExternalCommand.Result diff = author.runCtl("files", "diff", FileSetTestCluster.SET);
-        assertThat(diff.exit()).isEqualTo(65);
-        assertThat(diff.out()).containsPattern("(?s)log .*written");
+        assertThat(diff.exitCode()).isEqualTo(65);
+        assertThat(diff.stdout()).containsPattern("(?s)log .*written");
         ExternalCommand.Result write = sets.publish(author);
-        assertThat(write.exit()).isEqualTo(TRY_AGAIN);
-        assertThat(write.out()).contains("is live").containsPattern("log .*being written");
+        assertThat(write.exitCode()).isEqualTo(TRY_AGAIN);
+        assertThat(write.stdout()).contains("is live").containsPattern("log .*being written");
         assertThat(sets.fileSetDirectory(other).resolve("log")).doesNotExist();
 
         sets.edit(other, "main", "in");

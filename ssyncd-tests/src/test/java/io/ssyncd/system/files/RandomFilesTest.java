@@ -308,7 +308,7 @@ class RandomFilesTest {
     DaemonMember member = members.get((int) (counts.getOrDefault("rounds", 0L) % members.size()));
     logEvent("files dismiss on " + member.name());
     ControlCall.Reply reply = member.sendRequest(EditOracle.request("files-dismiss"));
-    assertThat(reply.exit()).as("files dismiss: %s", reply).isZero();
+    assertThat(reply.exitCode()).as("files dismiss: %s", reply).isZero();
     eventually(this::assertHealthy);
   }
 

@@ -42,8 +42,8 @@ class CheckShellTest {
 
     ExternalCommand.Result result = check();
 
-    assertThat(result.exit()).isEqualTo(1);
-    assertThat(result.out()).contains(path, "SC2086");
+    assertThat(result.exitCode()).isEqualTo(1);
+    assertThat(result.stdout()).contains(path, "SC2086");
   }
 
   @Test
@@ -53,7 +53,7 @@ class CheckShellTest {
     write("scripts/other", "#!/usr/bin/env fish" + UNQUOTED_VARIABLE);
     write("scripts/clean", "#!/bin/sh\nrm \"$1\"\n");
 
-    assertThat(check().assertSuccess().out()).contains("no findings in 1 ");
+    assertThat(check().assertSuccess().stdout()).contains("no findings in 1 ");
   }
 
   private ExternalCommand.Result check() {

@@ -97,7 +97,7 @@ class KeepalivedExamplesTest {
    * could take the VIP before the sessions are restored.
    */
   @Test
-  void freshlyBootedHostTakesNoVipUntilTrackFileAllowsIt() throws Exception {
+  void bootedHostTakesVipOnlyAfterKeepalivedTrackFileSignalsReady() throws Exception {
     start(example(FOLLOWS_LEADER).replaceAll("(?s)track_process \\{.*?\\}", ""));
     assertThat(run.resolve("ready")).hasContent("-254");
     await().during(Duration.ofSeconds(2)).until(() -> !holdsVip());
@@ -172,8 +172,8 @@ class KeepalivedExamplesTest {
                 ours.toString(),
                 theirs.toString()));
 
-    assertThat(verified.exit()).as(verified.err()).isZero();
-    assertThat(verified.err()).doesNotContain("ssyncd.service", "cycle");
+    assertThat(verified.exitCode()).as(verified.stderr()).isZero();
+    assertThat(verified.stderr()).doesNotContain("ssyncd.service", "cycle");
   }
 
   @ParameterizedTest

@@ -99,7 +99,7 @@ class KeepalivedTest {
   @Test
   @Tag("share-7")
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
-  void vipWaitsForSessionRestoreIn20StrictModeFailovers() throws Exception {
+  void vipMovesOnlyAfterSessionRestoreInRepeatedFailovers() throws Exception {
     runStrictGateFailovers(20);
   }
 

@@ -45,7 +45,7 @@ class PromotionScriptTest {
   }
 
   @Test
-  void legacyPromotionScriptWorksUnmodified() throws Exception {
+  void legacyFailoverScriptWorksUnmodified() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     Farm farm = Farm.ofSpec("f1", Farms.LONG_TTL);
     try (BalancerNetwork network = BalancerNetwork.of(2);
@@ -63,16 +63,16 @@ class PromotionScriptTest {
       // Start the master and the backup with the flags of the C++ ssyncd.
       ExternalCommand.Result master =
           first.start(withPoundFlags(first, "-M", "-p", "9999", "--key-file", key)).assertSuccess();
-      assertThat(master.err()).contains("plain text").contains("all addresses");
-      assertThat(first.runCtl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
-      assertThat(first.runCtl("start", "http", "f1").assertSuccess().out())
+      assertThat(master.stderr()).contains("plain text").contains("all addresses");
+      assertThat(first.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("master\n");
+      assertThat(first.runCtl("start", "http", "f1").assertSuccess().stdout())
           .isEqualTo("starting http sync service\nhttp farm added\n");
       first.runCtl("start", "recent").assertSuccess();
       second
           .start(withPoundFlags(second, "-B", "-p", "9999", "-a", "10.213.0.1", "--key-file", key))
           .assertSuccess();
       second.await("two voters", () -> second.voterCount() == 2);
-      assertThat(second.runCtl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
+      assertThat(second.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("backup\n");
       second.await("the warning of two", () -> warningCodes(second).contains("two-nodes"));
       firstPound.runCommand("traffic " + SESSIONS + " client-");
       Files.writeString(
@@ -87,14 +87,14 @@ class PromotionScriptTest {
       firstPound.close();
       ExternalCommand.Result promoted = second.run(script(), "f1").assertSuccess();
 
-      assertThat(promoted.out())
+      assertThat(promoted.stdout())
           .startsWith(
               "http session data written correclty\n"
                   + "writing datarecent data written correclty\n")
           .endsWith("http farm added\n");
-      assertThat(promoted.err()).containsPattern("warning: .*no quorum").contains("plain text");
-      assertThat(second.runCtl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
-      assertThat(second.run("pgrep", "-x", "ssyncd").assertSuccess().out().lines())
+      assertThat(promoted.stderr()).containsPattern("warning: .*no quorum").contains("plain text");
+      assertThat(second.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("master\n");
+      assertThat(second.run("pgrep", "-x", "ssyncd").assertSuccess().stdout().lines())
           .contains(Long.toString(second.pid()));
       assertThat(countClientSessions(secondPound)).isEqualTo(SESSIONS);
       assertThat(
@@ -107,20 +107,20 @@ class PromotionScriptTest {
       second.await("it collects", () -> second.sessionCount("f1") == SESSIONS + 10);
 
       // The legacy commands for a single xt_recent table must still print the legacy output.
-      assertThat(second.runCtl("show", "recent").assertSuccess().out())
+      assertThat(second.runCtl("show", "recent").assertSuccess().stdout())
           .startsWith("# T4\n src: " + ENTRY + "ttl: ");
-      assertThat(second.runCtl("count", "recent").assertSuccess().out()).isEqualTo("# T4: 1\n\n");
-      assertThat(second.runCtl("write", "recent", "table", "T4").assertSuccess().out())
+      assertThat(second.runCtl("count", "recent").assertSuccess().stdout()).isEqualTo("# T4: 1\n\n");
+      assertThat(second.runCtl("write", "recent", "table", "T4").assertSuccess().stdout())
           .isEqualTo("writing datarecent data written correclty\n");
-      assertThat(second.runCtl("clear", "recent", "table", "T4").assertSuccess().out()).isEmpty();
+      assertThat(second.runCtl("clear", "recent", "table", "T4").assertSuccess().stdout()).isEmpty();
       assertThat(
               Files.readString(network.namespaces().get(1).recentTablesDirectory().resolve("T4")))
           .isEmpty();
 
       // The former master returns with its stale data directory and must refuse to start.
       ExternalCommand.Result refused = first.start("-B", "-p", "9999", "-a", "10.213.0.2");
-      assertThat(refused.exit()).isEqualTo(78);
-      assertThat(refused.err())
+      assertThat(refused.exitCode()).isEqualTo(78);
+      assertThat(refused.stderr())
           .contains("master at 10.213.0.2:9999", "leads cluster " + after.path("cluster").asText())
           .contains("mv /var/lib/ssyncd /var/lib/ssyncd." + before.path("cluster").asText())
           .contains("ssyncd -d -B -a 10.213.0.2 -p 9999 --key-file " + key);
@@ -129,7 +129,7 @@ class PromotionScriptTest {
       first.await(
           "it is filled",
           () -> first.sessionCount("f1") == SESSIONS + 10 && first.voterCount() == 2);
-      assertThat(first.runCtl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
+      assertThat(first.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("backup\n");
     }
   }
 

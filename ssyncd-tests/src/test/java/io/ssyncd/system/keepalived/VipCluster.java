@@ -108,7 +108,7 @@ public final class VipCluster implements AutoCloseable {
       http.put(
           member,
           new PoundHttpSimulator(
-              member.host(), KeepalivedExample.createPoundExecutableLink(member)));
+              member.host(), KeepalivedExample.createJavaLinkForPoundSimulator(member)));
     }
     cluster.startPounds().start();
     for (DaemonMember member : cluster.members()) {

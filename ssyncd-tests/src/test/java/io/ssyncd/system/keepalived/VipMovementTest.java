@@ -75,7 +75,7 @@ class VipMovementTest {
     String file = follows ? "leadership-follows-vip.conf" : "vip-follows-leader.conf";
     String text = Files.readString(VipCluster.EXAMPLES.resolve(file));
     text =
-        gate.equals("priority") ? KeepalivedExample.adaptTrackFileToLowerVrrpPriority(text) : text;
+        gate.equals("priority") ? KeepalivedExample.lowerVrrpPriorityWhenNotReady(text) : text;
     text =
         heartbeat
             ? text

@@ -80,10 +80,10 @@ class NewKindTest {
       cluster.awaitRecordCount("custom", "cellar", 2);
       assertShownBySsyncdctl(follower);
       ExternalCommand.Result unknown = witness.runCtl("show", "custom");
-      assertThat(unknown.exit()).isEqualTo(64);
-      assertThat(unknown.err()).contains("http, recent or nft, not \"custom\"");
+      assertThat(unknown.exitCode()).isEqualTo(64);
+      assertThat(unknown.stderr()).contains("http, recent or nft, not \"custom\"");
 
-      assertThat(follower.runCtl("write", "custom", "--dry-run").assertSuccess().err())
+      assertThat(follower.runCtl("write", "custom", "--dry-run").assertSuccess().stderr())
           .contains("custom cellar: 2 to write");
       assertThat(lines(follower)).isEmpty();
       follower.runCtl("write", "all").assertSuccess();
@@ -103,14 +103,14 @@ class NewKindTest {
   }
 
   private static void assertShownBySsyncdctl(DaemonMember by) throws IOException {
-    assertThat(by.runCtl("show", "custom").assertSuccess().out())
+    assertThat(by.runCtl("show", "custom").assertSuccess().stdout())
         .isEqualTo("# cellar\n alice: 10.0.0.1\n bob: 10.0.0.2\n\n");
-    assertThat(by.runCtl("count", "custom").assertSuccess().out()).isEqualTo("# cellar: 2\n\n");
-    assertThat(by.runCtl("find", "alice").assertSuccess().out())
+    assertThat(by.runCtl("count", "custom").assertSuccess().stdout()).isEqualTo("# cellar: 2\n\n");
+    assertThat(by.runCtl("find", "alice").assertSuccess().stdout())
         .startsWith("custom cellar, key alice\n  10.0.0.1\n  assigned at log index ");
-    assertThat(by.runCtl("status").assertSuccess().out())
+    assertThat(by.runCtl("status").assertSuccess().stdout())
         .contains("custom (all tables)", "custom cellar");
-    assertThat(by.runCtl("-o", "json", "show", "custom").assertSuccess().out())
+    assertThat(by.runCtl("-o", "json", "show", "custom").assertSuccess().stdout())
         .contains("\"kind\":\"custom\",\"scope\":\"cellar\",\"key\":\"alice\"");
   }
 
@@ -134,6 +134,6 @@ class NewKindTest {
     next.runCtl("start", "custom").assertSuccess();
     next.runCtl("clear", "custom", "cellar", "--yes").assertSuccess();
     cluster.awaitThat("its lines are gone", () -> lines(next).isEmpty());
-    assertThat(next.runCtl("count", "custom").assertSuccess().out()).isEmpty();
+    assertThat(next.runCtl("count", "custom").assertSuccess().stdout()).isEmpty();
   }
 }

@@ -69,7 +69,7 @@ class ImportTest {
       ExternalCommand.Result first =
           leader.runCtl("import", legacyMaster.hostAndPort(), "-o", "json");
 
-      JsonNode report = json(first.assertSuccess().out());
+      JsonNode report = json(first.assertSuccess().stdout());
       assertThat(report.path("version").asInt()).isEqualTo(1);
       assertThat(report.path("connections").asInt()).isEqualTo(2);
       assertThat(report.path("complete").asBoolean()).isTrue();
@@ -117,7 +117,7 @@ class ImportTest {
         cluster.awaitRecordCount("http", "f2", 52);
         cluster.awaitThat("no warning", () -> !leader.hasWarning("import-disconnected"));
 
-        assertThat(leader.runCtl("import", legacyMaster.hostAndPort()).exit()).isEqualTo(75);
+        assertThat(leader.runCtl("import", legacyMaster.hostAndPort()).exitCode()).isEqualTo(75);
         String report = continuousImport.stopAndReadOutput();
         assertThat(report).contains("clear all records: 1", "connected 2 times", "http f2: ");
       }
@@ -127,7 +127,7 @@ class ImportTest {
               leader
                   .runCtl("import", legacyMaster.hostAndPort(), "-o", "json")
                   .assertSuccess()
-                  .out());
+                  .stdout());
       assertThat(again.path("http").path("added").asInt()).isZero();
       assertThat(again.path("http").path("unchanged").asInt()).isEqualTo(known);
     }
@@ -164,9 +164,9 @@ class ImportTest {
   void importOnFollowerFailsAndNamesTheLeader() {
     DaemonMember follower = cluster.followers().get(0);
     ExternalCommand.Result result = follower.runCtl("import", "127.0.0.1:1");
-    assertThat(result.exit()).isEqualTo(75);
-    assertThat(result.err()).contains("leader is " + leader.name());
-    assertThat(leader.runCtl("import", "nonsense").exit()).isEqualTo(64);
+    assertThat(result.exitCode()).isEqualTo(75);
+    assertThat(result.stderr()).contains("leader is " + leader.name());
+    assertThat(leader.runCtl("import", "nonsense").exitCode()).isEqualTo(64);
   }
 
   @Test

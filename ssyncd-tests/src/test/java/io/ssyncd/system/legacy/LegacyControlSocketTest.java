@@ -134,7 +134,7 @@ class LegacyControlSocketTest {
       }
       if (exchange.command().equals("write recent")) {
         assertThat(sendRequest(leader, startRecent.request())).isEmpty();
-        cluster.awaitThat("everywhere", () -> follower.runCtl("write", "recent").exit() == 0);
+        cluster.awaitThat("everywhere", () -> follower.runCtl("write", "recent").exitCode() == 0);
       }
       assertThat(sendRequest(targetMember(exchange), exchange.request()))
           .as(exchange.command())
@@ -158,6 +158,6 @@ class LegacyControlSocketTest {
     cluster.awaitRecordCount("http", "f1", 1);
     cluster.awaitThat(
         "the follower's Pound accepts the session",
-        () -> follower.runCtl("write", "http").exit() == 0);
+        () -> follower.runCtl("write", "http").exitCode() == 0);
   }
 }

@@ -166,7 +166,7 @@ class MigrationTest {
    * cluster only at the end of the migration.
    */
   private static boolean isAcceptableExit(ExternalCommand.Result result, String subcommand) {
-    return result.exit() == 0 || subcommand.equals("status") && result.exit() == 1;
+    return result.exitCode() == 0 || subcommand.equals("status") && result.exitCode() == 1;
   }
 
   @Test
@@ -175,7 +175,7 @@ class MigrationTest {
     cluster.awaitThat("lb2 leads", () -> cluster.awaitLeader().name().equals("lb2"));
     runStep("2. Import from the legacy master");
     runStep("3. Compare");
-    assertThat(cluster.member("lb2").runCtl("count", "http").assertSuccess().out())
+    assertThat(cluster.member("lb2").runCtl("count", "http").assertSuccess().stdout())
         .isEqualTo("farm:  shop\n" + legacyMaster.sessionCount() + "\n\n");
     runStep("4. Write the sessions to Pound and the kernel");
     long now = System.currentTimeMillis() / 1000;

@@ -113,7 +113,7 @@ class OldCommandsTest {
     List<Exchange> actualExchanges = new ArrayList<>();
     for (Exchange each : legacyExchanges) {
       ExternalCommand.Result result = host.runCtl(each.words().split(" "));
-      actualExchanges.add(new Exchange(each.words(), result.exit(), result.out()));
+      actualExchanges.add(new Exchange(each.words(), result.exitCode(), result.stdout()));
       if (each.words().equals("start http f1")) {
         host.await("the session", () -> host.sessionCount("f1") == 1);
       }
@@ -177,15 +177,15 @@ class OldCommandsTest {
       })
   void reportsErrorsOnStderrAndInTheExitCode(String words, int exit) {
     ExternalCommand.Result result = host.runCtl(words.split(" "));
-    assertThat(result.exit()).isEqualTo(exit);
-    assertThat(result.out()).doesNotContain("correclty").doesNotContain("removed");
-    assertThat(result.err()).isNotBlank();
+    assertThat(result.exitCode()).isEqualTo(exit);
+    assertThat(result.stdout()).doesNotContain("correclty").doesNotContain("removed");
+    assertThat(result.stderr()).isNotBlank();
   }
 
   @ParameterizedTest
   @CsvSource({"switch master", "switch master port 9999"})
   void switchMasterCommandIsANoOpOnTheLeader(String words) {
-    assertThat(host.runCtl(words.split(" ")).assertSuccess().out()).isEmpty();
-    assertThat(host.runCtl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
+    assertThat(host.runCtl(words.split(" ")).assertSuccess().stdout()).isEmpty();
+    assertThat(host.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("master\n");
   }
 }

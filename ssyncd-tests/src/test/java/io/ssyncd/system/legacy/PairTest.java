@@ -32,21 +32,21 @@ class PairTest {
     try (PairHost master = PairHost.onLocalMachine(dir.resolve("a"));
         PairHost backup = PairHost.onLocalMachine(dir.resolve("b"))) {
       ExternalCommand.Result early = backup.start("--backup", "-a", a, "--bind", b).assertSuccess();
-      assertThat(early.err()).contains("master at " + a + ":7777");
-      assertThat(backup.runCtl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
-      assertThat(backup.runCtl("write", "http").exit()).isEqualTo(75);
-      assertThat(backup.runCtl("status").exit()).isEqualTo(2);
-      assertThat(backup.run("pgrep", "-x", "ssyncd").assertSuccess().out().lines())
+      assertThat(early.stderr()).contains("master at " + a + ":7777");
+      assertThat(backup.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("backup\n");
+      assertThat(backup.runCtl("write", "http").exitCode()).isEqualTo(75);
+      assertThat(backup.runCtl("status").exitCode()).isEqualTo(2);
+      assertThat(backup.run("pgrep", "-x", "ssyncd").assertSuccess().stdout().lines())
           .contains(Long.toString(backup.pid()));
 
-      assertThat(master.start("--master", "--bind", a).assertSuccess().err())
+      assertThat(master.start("--master", "--bind", a).assertSuccess().stderr())
           .contains("plain text");
 
       backup.await("two voters", () -> backup.voterCount() == 2 && leaderName(backup).isPresent());
       String cluster = clusterId(backup);
       ExternalCommand.Result second = master.start("--master", "--bind", a);
-      assertThat(second.exit()).isEqualTo(75);
-      assertThat(second.err()).contains("data directory", "in use");
+      assertThat(second.exitCode()).isEqualTo(75);
+      assertThat(second.stderr()).contains("data directory", "in use");
 
       // For an upgrade, the master restarts as a backup of its peer, which preserves the cluster
       // ID.
@@ -54,9 +54,9 @@ class PairTest {
       master.start("-B", "-a", b).assertSuccess();
       master.await("both again", () -> master.voterCount() == 2 && leaderName(master).isPresent());
       master.runCtl("switch", "master").assertSuccess();
-      assertThat(master.runCtl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
+      assertThat(master.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("master\n");
       assertThat(clusterId(master)).isEqualTo(cluster);
-      assertThat(backup.runCtl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
+      assertThat(backup.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("backup\n");
     }
   }
 
@@ -74,7 +74,7 @@ class PairTest {
       String start =
           "ssyncd -M --bind %s --data-dir %s >/dev/null 2>&1 & ssyncdctl show mode"
               .formatted(Host.createLoopbackHosts(1).get(0).address(), host.dataDirectory());
-      assertThat(host.run("sh", "-c", start).assertSuccess().out()).isEqualTo("master\n");
+      assertThat(host.run("sh", "-c", start).assertSuccess().stdout()).isEqualTo("master\n");
     }
   }
 
@@ -82,23 +82,23 @@ class PairTest {
   void failedStartPrintsTheReasonInForegroundAndBackgroundMode() throws Exception {
     PairHost host = PairHost.onLocalMachine(dir.resolve("a"));
     ExternalCommand.Result keyless = host.start("-M", "-p", "9999");
-    assertThat(keyless.exit()).isEqualTo(78);
-    assertThat(keyless.err()).contains("--key-file").contains("--insecure");
+    assertThat(keyless.exitCode()).isEqualTo(78);
+    assertThat(keyless.stderr()).contains("--key-file").contains("--insecure");
 
     ExternalCommand.Result usage =
         ExternalCommand.run(List.of(Distribution.currentBuild().ssyncd().toString(), "-p", "9999"));
-    assertThat(usage.exit()).isEqualTo(64);
-    assertThat(usage.err()).contains("-p", "(-M or -B)");
+    assertThat(usage.exitCode()).isEqualTo(64);
+    assertThat(usage.stderr()).contains("-p", "(-M or -B)");
 
     Path absent = dir.resolve("absent.conf");
     ExternalCommand.Result file = host.run("ssyncd", "-d", "--config", absent.toString());
-    assertThat(file.exit()).isEqualTo(78);
-    assertThat(file.err()).contains(absent.toString());
+    assertThat(file.exitCode()).isEqualTo(78);
+    assertThat(file.stderr()).contains(absent.toString());
     Files.createDirectories(dir.resolve("a/run/s.sock"));
     ExternalCommand.Result directory =
         host.start("-M", "--bind", Host.createLoopbackHosts(1).get(0).address());
-    assertThat(directory.exit()).isEqualTo(78);
-    assertThat(directory.err()).contains("is a directory");
+    assertThat(directory.exitCode()).isEqualTo(78);
+    assertThat(directory.stderr()).contains("is a directory");
     assertThat(host.output()).contains("is a directory");
   }
 }

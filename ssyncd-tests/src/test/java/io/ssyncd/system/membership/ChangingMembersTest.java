@@ -81,8 +81,8 @@ class ChangingMembersTest {
       assertThat(text).contains("ssyncdctl member add lb4 " + fourth.address());
       assertThat(fourth.hasWarning("no-quorum")).as("advice to bring members back").isFalse();
       assertNonMemberIsLoggedAndIgnored(cluster, leader, fourth);
-      assertThat(fourth.runCtl("status").exit()).isEqualTo(2);
-      assertThat(fourth.runCtl("member", "add", "lb4", fourth.address()).exit()).isEqualTo(75);
+      assertThat(fourth.runCtl("status").exitCode()).isEqualTo(2);
+      assertThat(fourth.runCtl("member", "add", "lb4", fourth.address()).exitCode()).isEqualTo(75);
 
       DaemonMember queried = cluster.member("lb1");
       queried.runCtl("member", "add", "lb4", fourth.address()).assertSuccess();
@@ -130,10 +130,10 @@ class ChangingMembersTest {
   }
 
   private static void assertMemberListFits80Columns(DaemonMember queried) throws IOException {
-    String table = queried.runCtl("members").assertSuccess().out();
+    String table = queried.runCtl("members").assertSuccess().stdout();
     assertThat(table.lines()).hasSize(5).allSatisfy(line -> assertThat(line).hasSizeLessThan(81));
     assertThat(table).contains("MEMBER").contains("leader").contains("lb4");
-    JsonNode members = JSON.readTree(queried.runCtl("-o", "json", "members").assertSuccess().out());
+    JsonNode members = JSON.readTree(queried.runCtl("-o", "json", "members").assertSuccess().stdout());
     assertThat(members.path("version").asInt()).isEqualTo(1);
     assertThat(members.path("members")).hasSize(4);
   }
@@ -156,7 +156,7 @@ class ChangingMembersTest {
       cluster.awaitSessions("f1", 2000);
       cluster.awaitThat(
           "it votes again", () -> voters(leader).equals(List.of("lb1", "lb2", "lb3")));
-      cluster.awaitThat("the cluster is healthy", () -> leader.runCtl("status").exit() == 0);
+      cluster.awaitThat("the cluster is healthy", () -> leader.runCtl("status").exitCode() == 0);
       // Verify that the replaced member votes: it must form a quorum with the leader after the
       // other follower is killed.
       cluster.followers().stream().filter(one -> !one.equals(dead)).forEach(DaemonMember::kill);
@@ -180,7 +180,7 @@ class ChangingMembersTest {
           "the removed daemon says so",
           () ->
               oldLeader.hasWarning("not-a-member")
-                  && oldLeader.runCtl("show", "mode").out().equals("backup\n"));
+                  && oldLeader.runCtl("show", "mode").stdout().equals("backup\n"));
       assertThat(oldLeader.isAlive()).isTrue();
       assertThat(oldLeader.hasWarning("no-quorum")).isFalse();
       cluster.awaitThat(
@@ -203,20 +203,20 @@ class ChangingMembersTest {
       DaemonMember follower = cluster.followers().get(0);
       follower.kill();
       ExternalCommand.Result refused = successor.runCtl("member", "remove", follower.name());
-      assertThat(refused.exit()).as(refused.err()).isEqualTo(75);
-      assertThat(cluster.member("lb4").runCtl("members").exit()).isEqualTo(69);
+      assertThat(refused.exitCode()).as(refused.stderr()).isEqualTo(75);
+      assertThat(cluster.member("lb4").runCtl("members").exitCode()).isEqualTo(69);
     }
   }
 
   private static void assertInvalidUsageIsRejected(DaemonMember queried, DaemonMember unknown) {
-    assertThat(queried.runCtl("member").exit()).isEqualTo(64);
-    assertThat(queried.runCtl("member", "add", "lb4").exit()).isEqualTo(64);
-    assertThat(queried.runCtl("member", "add", "lb4", "nowhere").exit()).isEqualTo(64);
+    assertThat(queried.runCtl("member").exitCode()).isEqualTo(64);
+    assertThat(queried.runCtl("member", "add", "lb4").exitCode()).isEqualTo(64);
+    assertThat(queried.runCtl("member", "add", "lb4", "nowhere").exitCode()).isEqualTo(64);
     ExternalCommand.Result none = queried.runCtl("member", "remove", unknown.name());
-    assertThat(none.exit()).isEqualTo(64);
-    assertThat(none.err()).contains("lb4", "not a member");
+    assertThat(none.exitCode()).isEqualTo(64);
+    assertThat(none.stderr()).contains("lb4", "not a member");
     ExternalCommand.Result taken = queried.runCtl("member", "add", "lb4", queried.address());
-    assertThat(taken.exit()).isEqualTo(64);
-    assertThat(taken.err()).contains("the address of " + queried.name());
+    assertThat(taken.exitCode()).isEqualTo(64);
+    assertThat(taken.stderr()).contains("the address of " + queried.name());
   }
 }

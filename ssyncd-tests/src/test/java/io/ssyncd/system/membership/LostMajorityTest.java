@@ -46,13 +46,13 @@ class LostMajorityTest {
                     .status()
                     .filter(s -> !s.path("state").asText().equals("INGESTING"))
                     .isPresent());
-        assertThat(leader.runCtl("health").exit()).isEqualTo(2);
+        assertThat(leader.runCtl("health").exitCode()).isEqualTo(2);
         JsonNode status = leader.status().orElseThrow();
         assertThat(status.path("warnings").findValuesAsText("code")).contains("no-quorum");
         leader.pound("f1").generateTraffic("meanwhile-", 50);
         var written = supplyAsync(() -> leader.runCtl("write", "http"));
-        assertThat(leader.runCtl("digest").exit()).as("a comparison has no barrier").isEqualTo(75);
-        assertThat(written.join().exit()).as("nor has a write").isEqualTo(75);
+        assertThat(leader.runCtl("digest").exitCode()).as("a comparison has no barrier").isEqualTo(75);
+        assertThat(written.join().exitCode()).as("nor has a write").isEqualTo(75);
         assertThat(leader.status().orElseThrow().path("sessions").path("http").path("f1").asInt())
             .isEqualTo(100);
       } finally {
@@ -65,7 +65,7 @@ class LostMajorityTest {
         assertThat(cluster.awaitLeader()).isSameAs(leader);
       }
       cluster.awaitSessions("f1", 150);
-      assertThat(leader.runCtl("digest").exit()).isZero();
+      assertThat(leader.runCtl("digest").exitCode()).isZero();
     }
   }
 }

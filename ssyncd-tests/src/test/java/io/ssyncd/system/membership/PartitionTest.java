@@ -85,10 +85,10 @@ class PartitionTest {
 
   /** Waits until {@link #SOME} more sessions of the member's clients have been committed. */
   private void awaitAcknowledged(DaemonMember member) {
-    long before = acknowledged.countKeysWithPrefix(clients.keyPrefix(member));
+    long before = acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(member));
     cluster.awaitThat(
         SOME + " more clients of " + member.name() + " acknowledged",
-        () -> acknowledged.countKeysWithPrefix(clients.keyPrefix(member)) >= before + SOME);
+        () -> acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(member)) >= before + SOME);
   }
 
   private DaemonMember awaitSuccessor() {
@@ -99,7 +99,7 @@ class PartitionTest {
                 .filter(
                     one ->
                         isIngesting(one)
-                            && acknowledged.countKeysWithPrefix(clients.keyPrefix(one)) >= SOME)
+                            && acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(one)) >= SOME)
                 .findFirst());
   }
 
@@ -115,7 +115,7 @@ class PartitionTest {
     log.info(
         "cut off, the leader stopped ingesting after {} ms; the election time-out is 500 ms",
         (System.nanoTime() - cut) / 1_000_000);
-    cluster.awaitThat("it says that it has no quorum", () -> leader.runCtl("status").exit() == 2);
+    cluster.awaitThat("it says that it has no quorum", () -> leader.runCtl("status").exitCode() == 2);
     clients.stop(leader);
     leader.pound("f1").generateTraffic("alone-", SOME);
     DaemonMember successor = awaitSuccessor();
@@ -132,7 +132,7 @@ class PartitionTest {
   @Test
   void replicationContinuesWhenOneFollowersPacketsAreDropped() throws Exception {
     network.dropPackets(followers.get(0), leader);
-    cluster.awaitThat("the leader misses it", () -> leader.runCtl("status").exit() == 1);
+    cluster.awaitThat("the leader misses it", () -> leader.runCtl("status").exitCode() == 1);
     awaitAcknowledged(leader);
     network.stopDroppingPackets(followers.get(0), leader);
     RecoveryAssertions.assertRecovered(cluster, acknowledged, clients);

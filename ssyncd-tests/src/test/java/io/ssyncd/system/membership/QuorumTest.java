@@ -40,28 +40,28 @@ class QuorumTest {
       List<String> sessions = leader.pound("f1").sessions();
       DaemonMember survivor = cluster.followers().get(0);
       DaemonMember other = cluster.followers().get(1);
-      cluster.awaitThat("status says healthy", () -> survivor.runCtl("status").exit() == 0);
+      cluster.awaitThat("status says healthy", () -> survivor.runCtl("status").exitCode() == 0);
 
       other.kill();
-      cluster.awaitThat("status says degraded", () -> survivor.runCtl("status").exit() == 1);
+      cluster.awaitThat("status says degraded", () -> survivor.runCtl("status").exitCode() == 1);
       leader.kill();
-      cluster.awaitThat("status says no quorum", () -> survivor.runCtl("status").exit() == 2);
-      assertThat(survivor.runCtl("health").exit()).isEqualTo(2);
+      cluster.awaitThat("status says no quorum", () -> survivor.runCtl("status").exitCode() == 2);
+      assertThat(survivor.runCtl("health").exitCode()).isEqualTo(2);
 
       // Run the commands concurrently, because each waits for a quorum until its timeout.
       var refused = supplyAsync(() -> survivor.runCtl("-o", "json", "write", "http"));
       var cleared = supplyAsync(() -> survivor.runCtl("clear", "http"));
       ExternalCommand.Result alone = survivor.runCtl("switch", "master");
-      assertThat(refused.join().exit()).isEqualTo(75);
-      assertThat(JSON.readTree(refused.join().out()).path("result").asText())
+      assertThat(refused.join().exitCode()).isEqualTo(75);
+      assertThat(JSON.readTree(refused.join().stdout()).path("result").asText())
           .isEqualTo("unavailable");
-      assertThat(cleared.join().exit()).isEqualTo(75);
-      assertThat(alone.exit()).isEqualTo(75);
-      assertThat(alone.err()).contains("did not become leader").doesNotContain("Exception");
+      assertThat(cleared.join().exitCode()).isEqualTo(75);
+      assertThat(alone.exitCode()).isEqualTo(75);
+      assertThat(alone.stderr()).contains("did not become leader").doesNotContain("Exception");
 
       JsonNode written =
           JSON.readTree(
-              survivor.runCtl("-o", "json", "write", "--last-known", "http").assertSuccess().out());
+              survivor.runCtl("-o", "json", "write", "--last-known", "http").assertSuccess().stdout());
       assertThat(written.path("lastKnown").asBoolean()).isTrue();
       assertThat(written.path("stateAgeMs").asLong()).isPositive();
       assertThat(survivor.pound("f1").sessions()).isEqualTo(sessions);

@@ -37,16 +37,16 @@ class SmallClustersTest {
       leader.pound("f1").generateTraffic("client-", 100);
       cluster.awaitSessions("f1", 100);
       final List<String> sessions = leader.pound("f1").sessions();
-      cluster.awaitThat("two nodes are healthy", () -> leader.runCtl("status").exit() == 0);
+      cluster.awaitThat("two nodes are healthy", () -> leader.runCtl("status").exitCode() == 0);
       DaemonMember survivor = cluster.followers().get(0);
       leader.kill();
-      cluster.awaitThat("no quorum", () -> survivor.runCtl("status").exit() == 2);
+      cluster.awaitThat("no quorum", () -> survivor.runCtl("status").exitCode() == 2);
 
-      assertThat(survivor.runCtl("count", "http").assertSuccess().out()).contains("100");
-      assertThat(survivor.runCtl("write", "http").exit()).isEqualTo(75);
+      assertThat(survivor.runCtl("count", "http").assertSuccess().stdout()).contains("100");
+      assertThat(survivor.runCtl("write", "http").exitCode()).isEqualTo(75);
       JsonNode written =
           JSON.readTree(
-              survivor.runCtl("-o", "json", "write", "--last-known", "http").assertSuccess().out());
+              survivor.runCtl("-o", "json", "write", "--last-known", "http").assertSuccess().stdout());
       assertThat(written.path("lastKnown").asBoolean()).isTrue();
       assertThat(survivor.pound("f1").sessions()).isEqualTo(sessions);
       leader.start();
@@ -68,11 +68,11 @@ class SmallClustersTest {
       DaemonMember witness = cluster.member("w1");
       assertThat(leader).isNotSameAs(witness);
       assertThat(witness.status().orElseThrow().path("role").asText()).isEqualTo("witness");
-      assertThat(witness.runCtl("show", "mode").out()).isEqualTo("backup\n");
+      assertThat(witness.runCtl("show", "mode").stdout()).isEqualTo("backup\n");
       JsonNode members =
-          JSON.readTree(leader.runCtl("-o", "json", "members").assertSuccess().out());
+          JSON.readTree(leader.runCtl("-o", "json", "members").assertSuccess().stdout());
       assertThat(members.path("members").path(2).path("witness").asBoolean()).isTrue();
-      assertThat(witness.runCtl("switch", "backup").exit()).isZero();
+      assertThat(witness.runCtl("switch", "backup").exitCode()).isZero();
       leader.pound("f1").generateTraffic("client-", 50);
       cluster.awaitSessions("f1", 50);
 

@@ -97,7 +97,7 @@ class WipedMemberTest {
       cluster.awaitSessions("f1", SOME);
       leader.pound("f1").generateTraffic("after-", SOME);
       cluster.awaitSessions("f1", 2 * SOME);
-      assertThat(leader.runCtl("digest").exit()).isZero();
+      assertThat(leader.runCtl("digest").exitCode()).isZero();
     }
   }
 

@@ -71,7 +71,7 @@ class NftFarmTest {
    * The control experiment for this class: without ssyncd, nothing keeps clients on their backends.
    */
   @Test
-  void manyClientsChangeBackendOnFailoverWithoutReplication() throws Exception {
+  void failoverMovesClientsToOtherBackendsIfSsyncdIsNotRunning() throws Exception {
     NetworkNamespace first = network.namespaces().get(0);
     NetworkNamespace second = network.namespaces().get(1);
     L4Farm.loadNftRules(first, NftExample.RULES);

@@ -91,32 +91,32 @@ class NftOperatorTest {
 
   @Test
   void inspectionCommandsShowNftablesElements() throws IOException {
-    assertThat(follower.runCtl("count", "nft").assertSuccess().out())
+    assertThat(follower.runCtl("count", "nft").assertSuccess().stdout())
         .isEqualTo("# " + MAP + ": 2\n# " + SET + ": 1\n\n");
-    assertThat(follower.runCtl("show", "nft", "inet", "shop", "clients4").assertSuccess().out())
+    assertThat(follower.runCtl("show", "nft", "inet", "shop", "clients4").assertSuccess().stdout())
         .matches(
             "# inet shop clients4\n"
                 + " 10\\.9\\.1\\.1 -> 0x200, 5\\d\\d s left\n"
                 + " 10\\.9\\.1\\.2 -> 0x201, 5\\d\\d s left\n\n");
-    assertThat(follower.runCtl("show", "nft", SET).assertSuccess().out())
+    assertThat(follower.runCtl("show", "nft", SET).assertSuccess().stdout())
         .matches("# " + SET + "\n 10\\.9\\.1\\.1: 10\\d\\d\\d s left\n\n");
-    assertThat(follower.runCtl("find", "10.9.1.1").assertSuccess().out())
+    assertThat(follower.runCtl("find", "10.9.1.1").assertSuccess().stdout())
         .contains("nft " + MAP + ", key 10.9.1.1\n  -> 0x200, ")
         .contains("nft " + SET + ", key 10.9.1.1\n")
         .contains("  assigned at log index ");
-    assertThat(follower.runCtl("history", "10.9.1.2").assertSuccess().out())
+    assertThat(follower.runCtl("history", "10.9.1.2").assertSuccess().stdout())
         .contains("  put     -> 0x201, ");
-    assertThat(follower.runCtl("diff", leader.name(), follower.name()).assertSuccess().out())
+    assertThat(follower.runCtl("diff", leader.name(), follower.name()).assertSuccess().stdout())
         .contains(MAP);
-    assertThat(follower.runCtl("top", "--once").assertSuccess().out())
+    assertThat(follower.runCtl("top", "--once").assertSuccess().stdout())
         .contains("nft " + MAP)
         .containsPattern("(?m)^inet shop clients4 .* 0x200 +1$");
-    assertThat(follower.runCtl("status").assertSuccess().out())
+    assertThat(follower.runCtl("status").assertSuccess().stdout())
         .contains("nft (all maps)", "nft " + MAP);
   }
 
   @Test
-  void everyMemberReportsAStandbyThatLostItsNftablesRules() throws Exception {
+  void allMembersWarnWhenOneStandbyLosesItsNftablesRules() throws Exception {
     network.namespaceOf(follower).run("nft", "flush table inet shop");
     try {
       for (DaemonMember member : cluster.members()) {
@@ -125,23 +125,23 @@ class NftOperatorTest {
             () ->
                 member
                     .runCtl("-o", "json", "status")
-                    .out()
+                    .stdout()
                     .contains("no active rule uses the map " + MAP));
       }
-      assertThat(leader.runCtl("health").exit()).isEqualTo(1);
+      assertThat(leader.runCtl("health").exitCode()).isEqualTo(1);
     } finally {
       L4Farm.loadNftRules(network.namespaceOf(follower), NftExample.RULES);
     }
     for (DaemonMember member : cluster.members()) {
-      cluster.awaitThat(member.name() + " is healthy", () -> member.runCtl("health").exit() == 0);
+      cluster.awaitThat(member.name() + " is healthy", () -> member.runCtl("health").exitCode() == 0);
     }
   }
 
   @Test
   void showAndCountReportNoRecordsForUnknownMap() {
     for (String command : List.of("show", "count")) {
-      assertThat(follower.runCtl(command, "nft", MAP).assertSuccess().err()).isEmpty();
-      assertThat(follower.runCtl(command, "nft", "inet shop typo").assertSuccess().err())
+      assertThat(follower.runCtl(command, "nft", MAP).assertSuccess().stderr()).isEmpty();
+      assertThat(follower.runCtl(command, "nft", "inet shop typo").assertSuccess().stderr())
           .contains("no records", "inet shop typo");
     }
   }
@@ -165,7 +165,7 @@ class NftOperatorTest {
     arguments.addAll(List.of(command));
     ExternalCommand.Result result =
         follower.runCtl(arguments.toArray(String[]::new)).assertSuccess();
-    JsonNode document = JSON.readTree(result.out());
+    JsonNode document = JSON.readTree(result.stdout());
     JsonSchema.of(section).assertValid(document);
     return document;
   }
@@ -175,7 +175,7 @@ class NftOperatorTest {
     follower.runCtl("write", "nft").assertSuccess();
     cluster.awaitThat("in the follower's kernel", () -> kernelHasClient(follower, "10.9.1.1"));
 
-    assertThat(follower.runCtl("purge", "--address", "10.9.1.1", "--yes").assertSuccess().out())
+    assertThat(follower.runCtl("purge", "--address", "10.9.1.1", "--yes").assertSuccess().stdout())
         .startsWith("purged 2 records: ")
         .doesNotContain("NOT");
     cluster.awaitThat(
@@ -183,7 +183,7 @@ class NftOperatorTest {
         () -> cluster.members().stream().noneMatch(m -> kernelHasClient(m, "10.9.1.1")));
     assertThat(kernelHasClient(leader, "10.9.1.2")).isTrue();
 
-    assertThat(leader.runCtl("clear", "nft", MAP, "--yes").assertSuccess().err())
+    assertThat(leader.runCtl("clear", "nft", MAP, "--yes").assertSuccess().stderr())
         .contains("map " + MAP + ": 1 elements removed");
     cluster.awaitThat(
         "all maps are empty",
@@ -193,23 +193,23 @@ class NftOperatorTest {
 
   @Test
   void dryRunReportsPendingWritesWithoutChangingTheKernel() throws Exception {
-    assertThat(follower.runCtl("write", "nft", MAP, "--dry-run").assertSuccess().err())
+    assertThat(follower.runCtl("write", "nft", MAP, "--dry-run").assertSuccess().stderr())
         .contains("nft " + MAP + ": 2 to write", "would write ");
     assertThat(kernelHasClient(follower, "10.9.1.1")).isFalse();
 
-    assertThat(follower.runCtl("write", "nft").assertSuccess().out())
+    assertThat(follower.runCtl("write", "nft").assertSuccess().stdout())
         .isEqualTo("nft data written\n");
     assertThat(kernelHasClient(follower, "10.9.1.1")).isTrue();
   }
 
   @Test
   void replicatesElementsAddedDuringPauseWhenReplicationResumes() throws Exception {
-    assertThat(leader.runCtl("stop", "nft").assertSuccess().out())
+    assertThat(leader.runCtl("stop", "nft").assertSuccess().stdout())
         .isEqualTo("stopping nft sync service\n\n");
     network.namespaceOf(leader).run("nft", "add element", MAP, "{ 10.9.1.3 : 0x200 }");
     cluster.awaitThat(
         "who takes over does not write them", () -> follower.hasWarning("not-written"));
-    assertThat(follower.runCtl("health").assertSuccess().out()).isEqualTo("healthy\n");
+    assertThat(follower.runCtl("health").assertSuccess().stdout()).isEqualTo("healthy\n");
 
     leader.runCtl("start", "nft").assertSuccess();
     cluster.awaitRecordCount("nft", MAP, 3);

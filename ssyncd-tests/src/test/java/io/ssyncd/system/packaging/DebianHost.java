@@ -103,7 +103,7 @@ final class DebianHost implements AutoCloseable {
     String acquire =
         ExternalCommand.run(List.of("apt-config", "dump", "Acquire"))
             .assertSuccess()
-            .out()
+            .stdout()
             .lines()
             .filter(line -> !line.startsWith("Acquire::IndexTargets"))
             .collect(Collectors.joining("\n"));

@@ -33,7 +33,7 @@ record DebianPackage(Path file) {
   String readControlFile(String name) {
     return ExternalCommand.run(List.of("dpkg-deb", "-I", file.toString(), name))
         .assertSuccess()
-        .out();
+        .stdout();
   }
 
   /**
@@ -57,7 +57,7 @@ record DebianPackage(Path file) {
   List<String> files() {
     return ExternalCommand.run(List.of("dpkg-deb", "-c", file.toString()))
         .assertSuccess()
-        .out()
+        .stdout()
         .lines()
         .toList();
   }

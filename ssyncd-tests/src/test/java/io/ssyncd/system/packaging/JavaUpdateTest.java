@@ -80,8 +80,8 @@ class JavaUpdateTest {
           "there is a quorum",
           () -> member.status().filter(status -> status.path("quorum").asBoolean()).isPresent());
       cluster.awaitThat(
-          "a version is live", () -> member.runCtl("files", "write", "web").exit() == 0);
-      assertThat(member.runCtl("data", "start", "www").exit()).as("this zfs fails").isNotZero();
+          "a version is live", () -> member.runCtl("files", "write", "web").exitCode() == 0);
+      assertThat(member.runCtl("data", "start", "www").exitCode()).as("this zfs fails").isNotZero();
       for (String name : PROGRAMS) {
         cluster.awaitThat(name + " has run", () -> Files.exists(environmentFile(name)));
         assertThat(environmentFile(name)).content().doesNotContain("NOTIFY_SOCKET", "WATCHDOG_");

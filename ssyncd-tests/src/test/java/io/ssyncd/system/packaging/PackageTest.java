@@ -76,7 +76,7 @@ class PackageTest {
       assertThat(hosts.responses()).containsExactly("web1", "web2", "web2");
       assertThat(hosts.vipHolders()).singleElement().isIn("lb2", "lb3");
       assertThat(
-              hosts.host("web1").run("busybox wget -qO- http://10.0.0.100/").assertSuccess().out())
+              hosts.host("web1").run("busybox wget -qO- http://10.0.0.100/").assertSuccess().stdout())
           .isEqualTo("web1\n");
       for (String name : TutorialHosts.BALANCERS) {
         DebianHost balancer = hosts.host(name);
@@ -84,7 +84,7 @@ class PackageTest {
                 balancer
                     .run("systemctl is-enabled nftables keepalived ssyncd")
                     .assertSuccess()
-                    .out())
+                    .stdout())
             .isEqualTo("enabled\n".repeat(3));
         assertThat(balancer.path("/etc/nftables.conf~")).exists();
       }
@@ -100,15 +100,15 @@ class PackageTest {
       // module.
       host.run("apt-get install --no-install-recommends ./module.deb linux-headers-amd64")
           .assertSuccess();
-      assertThat(host.run("dkms status").assertSuccess().out())
+      assertThat(host.run("dkms status").assertSuccess().stdout())
           .matches("(?s)ssyncd-xt-recent/1\\.0, 6\\.\\S+-amd64, x86_64: installed.*");
       assertThat(
               host.run("modinfo -F version /lib/modules/*/updates/dkms/xt_recent.ko*")
                   .assertSuccess()
-                  .out())
+                  .stdout())
           .isEqualTo("ssyncd-restore-1\n");
       host.run("apt-get purge ssyncd-dkms").assertSuccess();
-      assertThat(host.run("find /lib/modules /var/lib/dkms /usr/src -name '*recent*'").out())
+      assertThat(host.run("find /lib/modules /var/lib/dkms /usr/src -name '*recent*'").stdout())
           .doesNotContain("dkms", "ssyncd");
     }
   }
@@ -121,8 +121,8 @@ class PackageTest {
         Files.copy(
             DebianPackage.fromCurrentBuild(name).file(), host.path("/root/" + name + "_all.deb"));
         ExternalCommand.Result found = host.run("lintian --fail-on warning " + name + "_all.deb");
-        log.info("lintian of {}:\n{}{}", name, found.out(), found.err());
-        assertThat(found.exit()).as(found.out() + found.err()).isZero();
+        log.info("lintian of {}:\n{}{}", name, found.stdout(), found.stderr());
+        assertThat(found.exitCode()).as(found.stdout() + found.stderr()).isZero();
       }
     }
   }

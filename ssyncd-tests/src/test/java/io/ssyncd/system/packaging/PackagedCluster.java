@@ -120,7 +120,7 @@ final class PackagedCluster implements AutoCloseable {
           (name, host) ->
               await(name + " hears its Pound")
                   .atMost(TIMEOUT)
-                  .until(() -> LINK_UP.matcher(host.run("ssyncdctl -o json status").out()).find()));
+                  .until(() -> LINK_UP.matcher(host.run("ssyncdctl -o json status").stdout()).find()));
     } else if (step.equals("Upgrade")) {
       moveVipToFirstHost();
     } else if (step.startsWith("From /opt")) {
@@ -189,7 +189,7 @@ final class PackagedCluster implements AutoCloseable {
       if (command.startsWith("apt-get install") && pounds.isEmpty()) {
         assertNotConfigured(host(line.host()));
       } else if (command.startsWith("apt-get purge")) {
-        assertThat(result.out() + result.err())
+        assertThat(result.stdout() + result.stderr())
             .contains("rm -r /var/lib/ssyncd", "rm -r /etc/ssyncd");
       }
     }
@@ -222,13 +222,13 @@ final class PackagedCluster implements AutoCloseable {
         .until(
             () ->
                 vipHolderNames().equals("lb1")
-                    || host("lb1").run("ssyncdctl switch master").exit() < 0);
+                    || host("lb1").run("ssyncdctl switch master").exitCode() < 0);
   }
 
   /** Returns the names of the hosts that hold the VIP, separated by spaces. */
   private String vipHolderNames() {
     return hosts.entrySet().stream()
-        .filter(each -> each.getValue().run("hostname -I").out().contains("10.213.0.100 "))
+        .filter(each -> each.getValue().run("hostname -I").stdout().contains("10.213.0.100 "))
         .map(Map.Entry::getKey)
         .collect(Collectors.joining(" "));
   }
@@ -239,16 +239,16 @@ final class PackagedCluster implements AutoCloseable {
         .untilAsserted(
             () -> {
               ExternalCommand.Result result = host.run(command);
-              assertThat(good).as("%s: %s", command, result).contains(result.exit());
+              assertThat(good).as("%s: %s", command, result).contains(result.exitCode());
             });
   }
 
   private static void assertNotConfigured(DebianHost host) {
-    assertThat(host.run("systemctl is-active ssyncd").exit()).isNotZero();
-    assertThat(host.run("systemctl is-enabled ssyncd").out()).isEqualTo("disabled\n");
+    assertThat(host.run("systemctl is-active ssyncd").exitCode()).isNotZero();
+    assertThat(host.run("systemctl is-enabled ssyncd").stdout()).isEqualTo("disabled\n");
     ExternalCommand.Result check = host.run("ssyncd --check");
-    assertThat(check.exit()).isEqualTo(CONFIGURATION);
-    assertThat(check.err()).contains("/etc/ssyncd/ssyncd.conf", "ssyncd.node", "cluster.members");
+    assertThat(check.exitCode()).isEqualTo(CONFIGURATION);
+    assertThat(check.stderr()).contains("/etc/ssyncd/ssyncd.conf", "ssyncd.node", "cluster.members");
   }
 
   /**
@@ -256,9 +256,9 @@ final class PackagedCluster implements AutoCloseable {
    * was built from the given jar.
    */
   private void assertClassArchivesBuiltFrom(String jar) {
-    String made = host("lb1").run("cat /var/cache/ssyncd/ssyncd-*.jsa.of").assertSuccess().out();
+    String made = host("lb1").run("cat /var/cache/ssyncd/ssyncd-*.jsa.of").assertSuccess().stdout();
     assertThat(made).contains("/usr/share/ssyncd/lib/" + jar);
-    assertThat(host("lb1").run("ls /var/cache/ssyncd/*.jsa").assertSuccess().out().lines())
+    assertThat(host("lb1").run("ls /var/cache/ssyncd/*.jsa").assertSuccess().stdout().lines())
         .hasSize(2);
   }
 
@@ -274,9 +274,9 @@ final class PackagedCluster implements AutoCloseable {
     }
     if (step.equals("Remove")) {
       DebianHost gone = host("lb3");
-      assertThat(gone.run("ls /etc/ssyncd").out()).isEqualTo("ca.crt\nlb3.crt\nlb3.key\n");
+      assertThat(gone.run("ls /etc/ssyncd").stdout()).isEqualTo("ca.crt\nlb3.crt\nlb3.key\n");
       assertThat(gone.path("/var/lib/ssyncd")).as("its sessions").isNotEmptyDirectory();
-      assertThat(gone.run("ls -d " + REMOVED + " 2>/dev/null").out()).isEmpty();
+      assertThat(gone.run("ls -d " + REMOVED + " 2>/dev/null").stdout()).isEmpty();
     } else if (!pounds.isEmpty() && !step.equals("Set up keepalived")) {
       awaitAllSessionsReplicated();
     }
@@ -288,7 +288,7 @@ final class PackagedCluster implements AutoCloseable {
             await(name + " holds all sessions")
                 .atMost(TIMEOUT)
                 .until(
-                    () -> host.run("ssyncdctl count http").out(),
+                    () -> host.run("ssyncdctl count http").stdout(),
                     ("farm:  shop\n" + SESSIONS + "\n\n")::equals));
   }
 

@@ -104,7 +104,7 @@ final class TutorialHosts implements AutoCloseable {
   /** Returns the balancers that hold the VIP. */
   List<String> vipHolders() {
     return BALANCERS.stream()
-        .filter(name -> host(name).run("hostname -I").assertSuccess().out().contains("10.0.0.100 "))
+        .filter(name -> host(name).run("hostname -I").assertSuccess().stdout().contains("10.0.0.100 "))
         .toList();
   }
 
@@ -128,7 +128,7 @@ final class TutorialHosts implements AutoCloseable {
     } else if (command.equals("ssyncdctl show nft")) {
       await("both clients are replicated")
           .atMost(TIMEOUT)
-          .untilAsserted(() -> assertThat(host.run(command).out()).contains("0x200", "0x201"));
+          .untilAsserted(() -> assertThat(host.run(command).stdout()).contains("0x200", "0x201"));
     } else if (command.startsWith("systemctl kill ")) {
       host.run(command).assertSuccess();
       await("another balancer holds the VIP")
@@ -136,7 +136,7 @@ final class TutorialHosts implements AutoCloseable {
           .until(this::vipHolders, holders -> holders.size() == 1 && !holders.contains("lb1"));
       host.run("systemctl start ssyncd").assertSuccess();
     } else if (command.contains(" http://")) {
-      responses.add(host.run(command).assertSuccess().out().strip());
+      responses.add(host.run(command).assertSuccess().stdout().strip());
     } else {
       host.run(command).assertSuccess();
     }
@@ -146,8 +146,8 @@ final class TutorialHosts implements AutoCloseable {
     return await(command)
         .atMost(TIMEOUT)
         .pollInterval(Duration.ofSeconds(1))
-        .until(() -> host.run(command), result -> result.exit() == 0)
-        .out();
+        .until(() -> host.run(command), result -> result.exitCode() == 0)
+        .stdout();
   }
 
   /** Does the work of {@code scp -p FILE... HOST:}. */

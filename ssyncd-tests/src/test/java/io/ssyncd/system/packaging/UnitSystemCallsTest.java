@@ -59,7 +59,7 @@ class UnitSystemCallsTest {
         String listing =
             ExternalCommand.run(List.of("systemd-analyze", "syscall-filter", name))
                 .assertSuccess()
-                .out();
+                .stdout();
         List<String> members =
             listing.lines().skip(1).map(String::strip).filter(n -> n.matches("[@\\w-]+")).toList();
         calls.addAll(expand(members));

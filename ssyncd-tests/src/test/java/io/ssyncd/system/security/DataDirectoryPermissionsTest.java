@@ -36,17 +36,17 @@ class DataDirectoryPermissionsTest {
       Files.setAttribute(member.dataDirectory(), "unix:mode", 0755);
       Path log = dir.resolve("open.log");
       try (DaemonProcess daemon = DaemonProcess.start(UMASK, member.config(), Map.of(), log)) {
-        cluster.awaitThat("it leads", () -> member.runCtl("show", "mode").out().equals("master\n"));
+        cluster.awaitThat("it leads", () -> member.runCtl("show", "mode").stdout().equals("master\n"));
 
         assertThat(
                 ExternalCommand.run(
                         List.of("find", member.dataDirectory() + "/log", "-name", "*.log"))
                     .assertSuccess()
-                    .out())
+                    .stdout())
             .isNotEmpty();
         assertThat(
                 ExternalCommand.run(List.of("find", "" + member.dataDirectory(), "-perm", "/077"))
-                    .out())
+                    .stdout())
             .isEmpty();
         assertThat(daemon.readLog())
             .containsOnlyOnce("could access " + member.dataDirectory() + " (mode 755)");

@@ -62,7 +62,7 @@ class HostileBytesTest {
   @AfterEach
   void assertClusterIsUnaffected() {
     assertThat(cluster.runningMembers()).hasSize(3);
-    assertThat(leader.runCtl("start", "http", "f9").assertSuccess().out())
+    assertThat(leader.runCtl("start", "http", "f9").assertSuccess().stdout())
         .contains("http farm added");
     cluster.awaitConvergence();
     assertThat(cluster.awaitLeader()).isSameAs(leader);
@@ -108,7 +108,7 @@ class HostileBytesTest {
         random.nextBytes(noise);
         connections.add(connectAndSend(leader, noise));
       }
-      assertThat(leader.runCtl("start", "http", "f8").assertSuccess().out()).contains("http farm");
+      assertThat(leader.runCtl("start", "http", "f8").assertSuccess().stdout()).contains("http farm");
       cluster.awaitConvergence();
       DaemonMember back = cluster.followers().get(0);
       back.kill();
@@ -166,8 +166,8 @@ class HostileBytesTest {
   void rejectsFarmNameOf200Characters() {
     var result = leader.runCtl("start", "http", "f".repeat(200));
 
-    assertThat(result.exit()).isEqualTo(64);
-    assertThat(result.err()).containsPattern("1 to 26 .* 200");
+    assertThat(result.exitCode()).isEqualTo(64);
+    assertThat(result.stderr()).containsPattern("1 to 26 .* 200");
   }
 
   @Test

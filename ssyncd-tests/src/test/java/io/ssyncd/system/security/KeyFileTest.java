@@ -44,7 +44,7 @@ class KeyFileTest {
         Files.writeString(
             member.config(),
             Files.readString(member.config()) + "ssyncd.cluster.key-file = \"" + key + "\"\n");
-        assertThat(checkConfig(member).exit()).isZero();
+        assertThat(checkConfig(member).exitCode()).isZero();
         member.stop();
         member.start();
         cluster.awaitThat(member.name() + " answers", () -> member.status().isPresent());
@@ -56,7 +56,7 @@ class KeyFileTest {
       cluster.awaitSessions("f1", 2 * SESSIONS);
 
       Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
-      assertThat(checkConfig(next).err()).contains("ssyncd.cluster.key-file").contains("chmod 600");
+      assertThat(checkConfig(next).stderr()).contains("ssyncd.cluster.key-file").contains("chmod 600");
       next.replaceInConfigFile("ssyncd.cluster.key-file", "# ");
       next.stop();
       next.start();

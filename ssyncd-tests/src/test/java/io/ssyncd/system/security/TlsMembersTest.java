@@ -69,7 +69,7 @@ class TlsMembersTest {
       cluster.awaitThat("four vote again", () -> countReachableVoters(leader) == 4);
       leader.pound("f1").generateTraffic("after-", 100);
       cluster.awaitSessions("f1", SESSIONS + 100);
-      assertThat(leader.runCtl("digest").exit()).isZero();
+      assertThat(leader.runCtl("digest").exitCode()).isZero();
     }
   }
 

@@ -35,13 +35,13 @@ class TlsTest {
   @TempDir Path dir;
 
   @Test
-  void tlsClusterRejectsPlainTextReloadsCertificatesAndFailsOver() throws IOException {
+  void clusterRequiresTlsAndSurvivesCertificateRenewalAndFailover() throws IOException {
     try (DaemonCluster cluster = spec().addFarm("f1", Farms.ONE_SERVICE).build()) {
       cluster.startPounds().start();
       DaemonMember leader = cluster.awaitLeader();
       leader.pound("f1").generateTraffic("client-", SESSIONS);
       cluster.awaitSessions("f1", SESSIONS);
-      assertThat(leader.runCtl("health").exit()).isZero();
+      assertThat(leader.runCtl("health").exitCode()).isZero();
       List<String> before = leader.pound("f1").sessions();
 
       assertPlainTextPeerIsRejected(cluster, leader);
@@ -144,19 +144,19 @@ class TlsTest {
   void tlsInitPrintsCopyInstructionsAndNeverOverwritesFiles() throws IOException {
     ExternalCommand.Result made =
         runTlsCommand("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
-    assertThat(made.assertSuccess().out())
+    assertThat(made.assertSuccess().stdout())
         .contains("lb1.crt, lb1.key   copy to lb1 only")
         .contains("certificate = /etc/ssyncd/${ssyncd.node}.crt");
     byte[] key = Files.readAllBytes(dir.resolve("t/ca.key"));
 
     ExternalCommand.Result again =
         runTlsCommand("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
-    assertThat(again.exit()).isEqualTo(65);
-    assertThat(again.err()).contains(dir.resolve("t/ca.crt") + " already exists");
+    assertThat(again.exitCode()).isEqualTo(65);
+    assertThat(again.stderr()).contains(dir.resolve("t/ca.crt") + " already exists");
     assertThat(dir.resolve("t/ca.key")).hasBinaryContent(key);
     assertThat(
             runTlsCommand("init", "--cluster", "prod", "--member", "l b", "--dir", dir + "/u")
-                .exit())
+                .exitCode())
         .isEqualTo(64);
     assertThatThrownBy(() -> Files.list(dir.resolve("u")).close()).isInstanceOf(IOException.class);
   }

@@ -94,7 +94,7 @@ class NewServiceTest {
       awaitFileOnAllMembers(cluster, "all", "[anna]");
       proposeName(cluster.followers().get(0), "bert");
       awaitFileOnAllMembers(cluster, "all", "[anna, bert]");
-      cluster.awaitThat("the digests agree", () -> leader.runCtl("digest").exit() == 0);
+      cluster.awaitThat("the digests agree", () -> leader.runCtl("digest").exitCode() == 0);
     }
   }
 }

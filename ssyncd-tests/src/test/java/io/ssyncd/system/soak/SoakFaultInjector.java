@@ -63,7 +63,7 @@ final class SoakFaultInjector {
         victim.kill();
         // Killing a daemon can make its Pound stop sending session events. Eventually that would
         // affect every Pound.
-        cluster.restartPoundIfNoPoundSendsEvents(victim);
+        cluster.restartPoundIfAllStoppedSendingEvents(victim);
         schedule(DEAD, victim::start);
       }
       case SUSPEND -> {
@@ -91,8 +91,8 @@ final class SoakFaultInjector {
 
   private static ExternalCommand.Result transferLeadershipTo(DaemonMember to) {
     ExternalCommand.Result result = to.runCtl("switch", "master");
-    if (result.exit() != 0) {
-      log.info("switch master at {}: {} {}", to.name(), result.exit(), result.err().strip());
+    if (result.exitCode() != 0) {
+      log.info("switch master at {}: {} {}", to.name(), result.exitCode(), result.stderr().strip());
     }
     return result;
   }
@@ -165,7 +165,7 @@ final class SoakFaultInjector {
 
   /** Returns a one-line summary with the number of injected faults of each type. */
   String report() {
-    long refused = transfers.stream().filter(t -> t.join().exit() != 0).count();
+    long refused = transfers.stream().filter(t -> t.join().exitCode() != 0).count();
     int all = done.values().stream().mapToInt(Integer::intValue).sum();
     return all + " " + done + "; transfers that were refused: " + refused + "\n";
   }

@@ -110,7 +110,7 @@ final class SoakResourceUsage {
     String info =
         ExternalCommand.run(List.of("jcmd", Long.toString(pid), "GC.heap_info"))
             .assertSuccess()
-            .out();
+            .stdout();
     Matcher used = HEAP_USED.matcher(info);
     if (!used.find()) {
       throw new AssertionError("no heap in " + info);

@@ -120,7 +120,7 @@ class FarBehindTest {
 
   private void assertCaughtUpFromSnapshot() {
     cluster.awaitSessions("f1", held);
-    assertThat(leader.runCtl("digest").exit()).isZero();
+    assertThat(leader.runCtl("digest").exitCode()).isZero();
     assertThat(newestSnapshotIndex(laggingMember)).as("it was sent a snapshot").isPresent();
     leader.pound("f1").generateTraffic("after-" + held + "-", 100);
     held += 100;

@@ -49,11 +49,11 @@ class FollowerTest {
     leader.pound("f1").generateTraffic("while-down-", SESSIONS);
     cluster.awaitSessions("f1", before + SESSIONS);
     cluster.awaitThat(
-        "status says that a member is away", () -> leader.runCtl("status").exit() == 1);
+        "status says that a member is away", () -> leader.runCtl("status").exitCode() == 1);
     follower.start();
 
     cluster.awaitSessions("f1", before + SESSIONS);
-    cluster.awaitThat("the cluster is healthy", () -> leader.runCtl("status").exit() == 0);
+    cluster.awaitThat("the cluster is healthy", () -> leader.runCtl("status").exitCode() == 0);
   }
 
   @Test
@@ -83,7 +83,7 @@ class FollowerTest {
 
     var result = follower.runCtl("write", "http").assertSuccess();
 
-    assertThat(result.out()).isEqualTo("http session data written correclty\n");
+    assertThat(result.stdout()).isEqualTo("http session data written correclty\n");
     assertThat(follower.pound("f1").sessions()).isEqualTo(leader.pound("f1").sessions());
     assertThat(follower.pound("f1").sessions()).hasSize(all);
   }

@@ -128,7 +128,7 @@ class KernelTablesTest {
 
     ExternalCommand.Result result = follower.runCtl("write", "recent").assertSuccess();
 
-    assertThat(result.out()).isEqualTo("writing datarecent data written correclty\n");
+    assertThat(result.stdout()).isEqualTo("writing datarecent data written correclty\n");
     assertThat(addresses(kernel, "T4")).contains("203.0.113.1", "192.0.2.99");
     assertThat(addresses(kernel, "T6")).hasSize(1);
   }
@@ -174,12 +174,12 @@ class KernelTablesTest {
   }
 
   private static JsonNode reportForTableT4(ExternalCommand.Result result) throws IOException {
-    for (JsonNode scope : JSON.readTree(result.out()).path("scopes")) {
+    for (JsonNode scope : JSON.readTree(result.stdout()).path("scopes")) {
       if (scope.path("scope").asText().equals("T4")) {
         return scope;
       }
     }
-    throw new AssertionError("no T4 in " + result.out());
+    throw new AssertionError("no T4 in " + result.stdout());
   }
 
   /** Runs last, because its extra table would record the packets of the other tests. */
@@ -198,10 +198,10 @@ class KernelTablesTest {
     ExternalCommand.Result text = follower.runCtl("write", "recent");
     ExternalCommand.Result json = follower.runCtl("-o", "json", "write", "recent");
 
-    assertThat(text.exit()).isEqualTo(65);
-    assertThat(text.out()).isEqualTo("writing dataerror writing recent data\n");
-    assertThat(text.err()).contains("OnlyHere").contains("table-missing");
-    JsonNode report = JSON.readTree(json.out());
+    assertThat(text.exitCode()).isEqualTo(65);
+    assertThat(text.stdout()).isEqualTo("writing dataerror writing recent data\n");
+    assertThat(text.stderr()).contains("OnlyHere").contains("table-missing");
+    JsonNode report = JSON.readTree(json.stdout());
     assertThat(report.path("result").asText()).isEqualTo("partial");
     for (JsonNode scope : report.path("scopes")) {
       boolean missing = scope.path("scope").asText().equals("OnlyHere");
@@ -225,7 +225,7 @@ class KernelTablesTest {
             ? leader.runCtl("clear", "recent", "table", "T4").assertSuccess()
             : follower.runCtl("clear", "recent").assertSuccess();
 
-    assertThat(result.err()).contains("table T4: 1 entries removed");
+    assertThat(result.stderr()).contains("table T4: 1 entries removed");
     cluster.awaitThat(
         "empty kernels",
         () ->
@@ -246,7 +246,7 @@ class KernelTablesTest {
   /** Returns the number of packet timestamps in the only replicated xt_recent entry. */
   private static int hitCount(DaemonMember member) throws IOException {
     JsonNode shown =
-        JSON.readTree(member.runCtl("-o", "json", "show", "recent").assertSuccess().out());
+        JSON.readTree(member.runCtl("-o", "json", "show", "recent").assertSuccess().stdout());
     return shown.findValue("stampsMs").size();
   }
 

@@ -34,7 +34,7 @@ class PoundStandbySyncSystemTest {
   }
 
   @Test
-  void standbySyncUpdatesFollowerPoundsAndMergesTheirLocalSessions() {
+  void followersWriteReplicatedSessionsToPoundAndShareTheirOwn() {
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
             .addFarm("f1", Farms.LONG_TTL)
@@ -63,7 +63,7 @@ class PoundStandbySyncSystemTest {
       assertThat(idle.hasWarning("follower-traffic")).as("our own writes are no traffic").isFalse();
       leader.kill();
       cluster.awaitLeader();
-      cluster.awaitThat("it leads", () -> idle.runCtl("switch", "master").exit() == 0);
+      cluster.awaitThat("it leads", () -> idle.runCtl("switch", "master").exitCode() == 0);
       cluster.awaitThat(
           "it collects", () -> FarmStatusJson.of(idle, "f1").path("ingesting").asBoolean());
       JsonNode report =
@@ -74,7 +74,7 @@ class PoundStandbySyncSystemTest {
   }
 
   @Test
-  void standbySyncRefillsRestartedPoundWithoutNewChanges() {
+  void followerRefillsItsRestartedPoundEvenIfClusterIsIdle() {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.LONG_TTL).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();

@@ -70,7 +70,7 @@ class RecentStandbySyncSystemTest {
   }
 
   @Test
-  void standbySyncAppliesAddsAndDeletesSoPromotionWritesNothing() throws Exception {
+  void followersKeepKernelTablesCurrentSoFailoverNeedsNoWrites() throws Exception {
     NetworkNamespace kernel = network.namespaceOf(leader);
     kernel.addLoopbackAddress("198.51.100.7");
     kernel.sendPackets("198.51.100.7", 2);

@@ -54,7 +54,7 @@ class FullDiskTest {
       cluster.start().awaitLeader();
 
       fillUntilFreeSpaceIs(BOUND_MIB * 3 / 2);
-      cluster.awaitThat("a warning", () -> member.runCtl("status").out().contains("disk-low"));
+      cluster.awaitThat("a warning", () -> member.runCtl("status").stdout().contains("disk-low"));
 
       Path filler = fillUntilFreeSpaceIs(BOUND_MIB / 2);
       cluster.awaitThat("a node that has stopped", () -> member.hasWarning("disk-full"));
@@ -68,7 +68,7 @@ class FullDiskTest {
 
       Files.delete(filler);
       cluster.awaitLeader();
-      cluster.awaitThat("a healthy node", () -> member.runCtl("health").exit() == 0);
+      cluster.awaitThat("a healthy node", () -> member.runCtl("health").exitCode() == 0);
 
       // Fill the disk again, to check that the same process can pause and recover a second time.
       filler = fillUntilFreeSpaceIs(BOUND_MIB / 2);
@@ -79,10 +79,10 @@ class FullDiskTest {
   }
 
   private void assertReportsDiskFull(DaemonMember member) {
-    assertThat(member.runCtl("health").exit()).isEqualTo(NO_QUORUM);
+    assertThat(member.runCtl("health").exitCode()).isEqualTo(NO_QUORUM);
     ExternalCommand.Result status = member.runCtl("status");
-    assertThat(status.exit()).isEqualTo(NO_QUORUM);
-    assertThat(status.out().replaceAll("\\s+", " "))
+    assertThat(status.exitCode()).isEqualTo(NO_QUORUM);
+    assertThat(status.stdout().replaceAll("\\s+", " "))
         .contains("is not participating in its cluster")
         .contains("the disk of " + data)
         .contains("(cluster.min-free) is " + BOUND_MIB + " MiB")

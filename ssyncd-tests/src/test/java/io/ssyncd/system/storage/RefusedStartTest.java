@@ -63,8 +63,8 @@ class RefusedStartTest {
                 "--config",
                 member.config().toString()));
 
-    assertThat(check.exit()).isEqualTo(CONFIGURATION);
-    assertThat(check.err())
+    assertThat(check.exitCode()).isEqualTo(CONFIGURATION);
+    assertThat(check.stderr())
         .contains(member.config() + ":" + lineOf(member, "nodes ") + ": ssyncd.nodes is unknown")
         .contains(member.config() + ":" + lineOf(member, "= soon") + ": ssyncd.cluster.heartbeat")
         .contains(member.config() + ":" + lineOf(member, "[clients]") + ": ssyncd.nft.maps ")
@@ -132,7 +132,7 @@ class RefusedStartTest {
         "cluster.key-file = \"%s\"",
         "cluster.tls { enabled = true, certificate = \"%1$s\", key = \"%1$s\", ca = \"%1$s\" }"
       })
-  void readErrorInReferencedFileExitsWithTemporaryFailure(String line) throws IOException {
+  void readErrorInIncludeOrKeyFileExitsWithTemporaryFailure(String line) throws IOException {
     Path file = Files.createSymbolicLink(dir.resolve("unreadable.conf"), Path.of("/proc/self/mem"));
     DaemonMember member = singleMember(spec().addConfigLine(line.formatted(file)));
 
@@ -162,7 +162,7 @@ class RefusedStartTest {
 
       assertThat(exit).as("may pass: the first may end").isEqualTo(TRY_AGAIN);
       assertThat(dir.resolve("second.log")).content().contains(first.dataDirectory().toString());
-      assertThat(first.runCtl("status").exit()).isZero();
+      assertThat(first.runCtl("status").exitCode()).isZero();
     }
   }
 

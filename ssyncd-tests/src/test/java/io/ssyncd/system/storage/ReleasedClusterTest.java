@@ -169,7 +169,7 @@ class ReleasedClusterTest {
           .map(generation -> withFieldsOf(generations, generation))
           .isEqualTo(generations);
       assertThat(status.path("aside")).as("data set aside on %s", member.name()).isEmpty();
-      assertThat(testbed.listSnapshotTreesOnDisk(member, trees.keySet()))
+      assertThat(testbed.listFilesOfDatasetSnapshots(member, trees.keySet()))
           .as("generations on the disk of %s", member.name())
           .isEqualTo(trees);
     }
@@ -184,7 +184,7 @@ class ReleasedClusterTest {
             .asText();
     testbed.awaitDatasetSnapshotReplicated(leader, next);
     for (DaemonMember member : testbed.cluster().members()) {
-      assertThat(testbed.listSnapshotTreesOnDisk(member, Set.of(next)))
+      assertThat(testbed.listFilesOfDatasetSnapshots(member, Set.of(next)))
           .containsEntry(next, TreeListing.of(testbed.datasetDirectory(leader)));
     }
   }

@@ -68,7 +68,7 @@ class SnapshotKillsTest {
    */
   private static void assertRestorable(Path file) {
     DaemonMember by = cluster.followers().get(0);
-    assertThat(by.runCtl("snapshot", "restore", file.toString()).assertSuccess().err())
+    assertThat(by.runCtl("snapshot", "restore", file.toString()).assertSuccess().stderr())
         .contains("restored " + SESSIONS + " HTTP sessions");
     cluster.awaitLeader();
     cluster.awaitSessions("f1", SESSIONS);
@@ -89,8 +89,8 @@ class SnapshotKillsTest {
     }
     member.kill();
     ExternalCommand.Result result = command.join();
-    log.info("{} killed meanwhile: exit {}: {}", member.name(), result.exit(), result.err());
-    return result.exit() != 0;
+    log.info("{} killed meanwhile: exit {}: {}", member.name(), result.exitCode(), result.stderr());
+    return result.exitCode() != 0;
   }
 
   private static boolean hasPartialFile(Path target) {
@@ -158,7 +158,7 @@ class SnapshotKillsTest {
         leader.runCtl("snapshot", "abandon").assertSuccess();
         cluster.awaitThat("it is abandoned", () -> !leader.hasWarning("restore-unfinished"));
       }
-      assertThat(leader.runCtl("digest").exit()).isZero();
+      assertThat(leader.runCtl("digest").exitCode()).isZero();
     }
     assertThat(interruptedCount).as("restores that were broken off").isPositive();
     assertRestorable(file);

@@ -51,14 +51,14 @@ public final class ClusterRequestWaiter {
     getWithTimeout(transfer, extraHandoverTime.toSeconds());
   }
 
-  private static <T> T getWithTimeout(CompletableFuture<T> future, long waitedSeconds)
+  private static <T> T getWithTimeout(CompletableFuture<T> future, long secondsAlreadyWaited)
       throws InterruptedException, UnknownFarmException, LogUnavailableException {
     try {
       return future.get(COMMIT_TIMEOUT_SECONDS, TimeUnit.SECONDS);
     } catch (TimeoutException e) {
       throw new LogUnavailableException(
           "the cluster did not respond within "
-              + (waitedSeconds + COMMIT_TIMEOUT_SECONDS)
+              + (secondsAlreadyWaited + COMMIT_TIMEOUT_SECONDS)
               + " s; the request may still take effect later",
           e);
     } catch (ExecutionException e) {

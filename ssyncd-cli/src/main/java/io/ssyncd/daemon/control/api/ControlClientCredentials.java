@@ -88,9 +88,9 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
    * @throws NotPermittedException if the cluster holds secret keys that this client may not see
    */
   public void requirePermissionToAddSessions(SyncNode node) throws NotPermittedException {
-    if (SecretRedactor.createNonRevealingRedactor(
+    if (SecretRedactor.createAlwaysHidingSecretKeys(
             node::isSecret, RecordJsonConverter.forNode(node), this)
-        .hasKeysForbiddenToClient(node.table())) {
+        .hasSecretKeysThatClientMayNotSee(node.table())) {
       throw new NotPermittedException(
           "some session keys in this cluster may be passwords, so only "
               + SECRET_READERS_TEXT

@@ -59,8 +59,8 @@ public interface ControlResponse {
   }
 
   /** Completes the response with a result and the client's exit code. */
-  void sendResult(int exit, JsonNode result) throws IOException;
+  void sendResult(int exitCode, JsonNode result) throws IOException;
 
   /** Completes the response with an error message and the client's exit code. */
-  void sendError(int exit, String error) throws IOException;
+  void sendError(int exitCode, String error) throws IOException;
 }

@@ -70,36 +70,36 @@ public final class SecretRedactor {
    * @throws NotPermittedException if an unauthorized client asks to reveal secret keys
    */
   static SecretRedactor forRequest(
-      Predicate<SessionKey> secret,
-      RecordJsonConverter json,
+      Predicate<SessionKey> isSecretKey,
+      RecordJsonConverter converter,
       ObjectNode request,
-      ControlClientCredentials access)
+      ControlClientCredentials credentials)
       throws NotPermittedException {
     boolean reveal = request.path("reveal").asBoolean();
     if (reveal) {
       String command = UntrustedText.quote(request.path("verb").asText());
-      String user = UntrustedText.quote(access.user());
-      if (!access.canSeeSecrets()) {
+      String user = UntrustedText.quote(credentials.user());
+      if (!credentials.canSeeSecrets()) {
         log.warn("Refused to reveal secret session keys to user {} (command {}).", user, command);
         throw new NotPermittedException(
             "user "
-                + access.user()
+                + credentials.user()
                 + " may not reveal secret session keys; only "
                 + ControlClientCredentials.SECRET_READERS_TEXT
                 + " may");
       }
       log.info("Revealed secret session keys to user {} (command {}).", user, command);
     }
-    return new SecretRedactor(secret, json, access.canSeeSecrets(), reveal);
+    return new SecretRedactor(isSecretKey, converter, credentials.canSeeSecrets(), reveal);
   }
 
   /**
    * Creates a redactor that never outputs secret keys, even to a client that is authorized to see
    * them.
    */
-  static SecretRedactor createNonRevealingRedactor(
-      Predicate<SessionKey> secret, RecordJsonConverter json, ControlClientCredentials access) {
-    return new SecretRedactor(secret, json, access.canSeeSecrets(), /* reveal= */ false);
+  static SecretRedactor createAlwaysHidingSecretKeys(
+      Predicate<SessionKey> isSecretKey, RecordJsonConverter converter, ControlClientCredentials credentials) {
+    return new SecretRedactor(isSecretKey, converter, credentials.canSeeSecrets(), /* reveal= */ false);
   }
 
   /** Returns the record as JSON, with a hidden session key replaced by null. */
@@ -133,7 +133,7 @@ public final class SecretRedactor {
    * Returns whether the key is secret and the client is not authorized to learn it, even
    * indirectly.
    */
-  public boolean isForbiddenToClient(SessionKey key) {
+  public boolean isSecretKeyThatClientMayNotSee(SessionKey key) {
     return !maySeeSecrets && secret.test(key);
   }
 
@@ -155,7 +155,7 @@ public final class SecretRedactor {
     // If the client may not see this key, set "skipped", which makes the response say that secret
     // keys were not searched. Do so even if the key does not match the search text. Otherwise that
     // notice would reveal that the client had guessed a secret key correctly.
-    if ((searchTextEqualsKey || !skipped) && isForbiddenToClient(key)) {
+    if ((searchTextEqualsKey || !skipped) && isSecretKeyThatClientMayNotSee(key)) {
       skipped = true;
       return false;
     }
@@ -180,13 +180,13 @@ public final class SecretRedactor {
    * key. A checksum keeps the same alias until the daemon restarts.
    */
   public UnaryOperator<String> createChecksumRedactor(TableView table) {
-    return hasKeysForbiddenToClient(table)
+    return hasSecretKeysThatClientMayNotSee(table)
         ? digest -> KeyName.of(Bytes.utf8(digest))
         : digest -> digest;
   }
 
   /** Returns whether the replicated state contains secret keys that this client may not learn. */
-  boolean hasKeysForbiddenToClient(TableView table) {
+  boolean hasSecretKeysThatClientMayNotSee(TableView table) {
     return !maySeeSecrets
         && table.counts().keySet().stream()
             .anyMatch(scope -> containsKeyThatClientMayNotSee(scope, table));
@@ -202,7 +202,7 @@ public final class SecretRedactor {
         scope.kind().isProxy() ? table.groups(scope).keySet() : table.records(scope);
     for (SessionRecord record : samples) {
       if (checkedServices.add(json.serviceFieldsFromReplicatedState(record.key()))
-          && isForbiddenToClient(record.key())) {
+          && isSecretKeyThatClientMayNotSee(record.key())) {
         return true;
       }
     }

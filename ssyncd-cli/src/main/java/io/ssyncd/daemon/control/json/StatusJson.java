@@ -116,14 +116,14 @@ public final class StatusJson {
     return node;
   }
 
-  private static ObjectNode vipStatusToJson(NodeStatus.AddressStatus address) {
+  private static ObjectNode vipStatusToJson(NodeStatus.AddressStatus vipStatus) {
     ObjectNode node = JSON.objectNode();
-    node.put("track", address.track());
-    node.put("trackWhy", address.trackWhy());
-    node.put("vip", address.vip());
-    node.put("moves", address.moves());
+    node.put("track", vipStatus.track());
+    node.put("trackWhy", vipStatus.trackWhy());
+    node.put("vip", vipStatus.vip());
+    node.put("moves", vipStatus.moves());
     ObjectNode instances = node.putObject("instances");
-    address.instances().forEach(instances::put);
+    vipStatus.instances().forEach(instances::put);
     return node;
   }
 

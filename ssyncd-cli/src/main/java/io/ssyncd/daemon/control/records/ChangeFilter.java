@@ -64,7 +64,7 @@ record ChangeFilter(
   /** Returns whether a change to a single record matches this filter. */
   boolean matchesRecordChange(String operation, SessionKey key) {
     return matchesOperation(operation)
-        && matchesScope(key.kind(), key.scopeName())
+        && matchesKindAndFarmOrTable(key.kind(), key.scopeName())
         && (searchTerm.isEmpty() || searchTerm.get().matches(key));
   }
 
@@ -72,10 +72,10 @@ record ChangeFilter(
    * Returns whether a change to many records at once, such as a clear, matches this filter. The
    * filter's search term (a session key or client address) is ignored for such changes.
    *
-   * @param name the affected farm or table, or null if all records of the kind are affected
+   * @param farmOrTableName the affected farm or table, or null if all records of the kind are affected
    */
-  boolean matchesBulkChange(String operation, Kind changedKind, @Nullable String name) {
-    return matchesOperation(operation) && matchesScope(changedKind, name);
+  boolean matchesBulkChange(String operation, Kind changedKind, @Nullable String farmOrTableName) {
+    return matchesOperation(operation) && matchesKindAndFarmOrTable(changedKind, farmOrTableName);
   }
 
   /**
@@ -90,8 +90,8 @@ record ChangeFilter(
     return operations.isEmpty() || operations.contains(operation);
   }
 
-  private boolean matchesScope(Kind changedKind, @Nullable String name) {
+  private boolean matchesKindAndFarmOrTable(Kind changedKind, @Nullable String farmOrTableName) {
     return (kind.isEmpty() || kind.get() == changedKind)
-        && (scope.isEmpty() || name == null || scope.get().equals(name));
+        && (scope.isEmpty() || farmOrTableName == null || scope.get().equals(farmOrTableName));
   }
 }

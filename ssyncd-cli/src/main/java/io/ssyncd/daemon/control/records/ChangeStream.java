@@ -79,8 +79,8 @@ final class ChangeStream implements TableListener {
    * isSnapshotRestore} is true, a snapshot that replaced the entire state.
    */
   private record QueuedStateChange(long index, @Nullable Entry entry, boolean isSnapshotRestore) {
-    static QueuedStateChange ofEntry(long index, @Nullable Entry entry) {
-      return new QueuedStateChange(index, entry, /* isSnapshotRestore= */ false);
+    static QueuedStateChange ofLogEntry(long logIndex, @Nullable Entry entry) {
+      return new QueuedStateChange(logIndex, entry, /* isSnapshotRestore= */ false);
     }
 
     static QueuedStateChange ofSnapshot(long index) {
@@ -98,7 +98,7 @@ final class ChangeStream implements TableListener {
 
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
-    enqueue(QueuedStateChange.ofEntry(index, outcome == Outcome.APPLIED ? entry : null));
+    enqueue(QueuedStateChange.ofLogEntry(index, outcome == Outcome.APPLIED ? entry : null));
   }
 
   @Override
@@ -121,7 +121,7 @@ final class ChangeStream implements TableListener {
     evicted = true;
     // The streaming thread may be blocked on the empty queue. Add a dummy entry to wake the thread,
     // so that it ends the stream immediately.
-    queue.add(QueuedStateChange.ofEntry(0, null));
+    queue.add(QueuedStateChange.ofLogEntry(0, null));
   }
 
   /**

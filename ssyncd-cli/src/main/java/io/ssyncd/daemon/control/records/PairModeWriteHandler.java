@@ -64,14 +64,14 @@ public final class PairModeWriteHandler implements ControlHandler {
     }
     boolean useLocalReplica = !writeRequest.lastKnown() && !node.status().quorum();
     WriteReport report =
-        node.write(useLocalReplica ? copyRequestToReadFromLocalReplica(writeRequest) : writeRequest)
+        node.write(useLocalReplica ? toRequestUsingLocalReplica(writeRequest) : writeRequest)
             .get();
     boolean failed = report.result() == Result.UNAVAILABLE && !report.lastKnown();
     if (failed && !node.status().quorum()) {
-      report = node.write(copyRequestToReadFromLocalReplica(writeRequest)).get();
+      report = node.write(toRequestUsingLocalReplica(writeRequest)).get();
     }
     return report.result() == Result.NOT_WHILE_INGESTING
-        ? overrideRefusalIfPoundHasAllSessions(writeRequest, report)
+        ? reportSuccessIfPoundHasAllSessions(writeRequest, report)
         : report;
   }
 
@@ -94,7 +94,7 @@ public final class PairModeWriteHandler implements ControlHandler {
             .noneMatch(writeRequest.kinds()::contains);
   }
 
-  private static WriteRequest copyRequestToReadFromLocalReplica(WriteRequest writeRequest) {
+  private static WriteRequest toRequestUsingLocalReplica(WriteRequest writeRequest) {
     return new WriteRequest(
         writeRequest.kinds(),
         writeRequest.scope(),
@@ -112,7 +112,7 @@ public final class PairModeWriteHandler implements ControlHandler {
         /* force= */ false);
   }
 
-  private WriteReport overrideRefusalIfPoundHasAllSessions(
+  private WriteReport reportSuccessIfPoundHasAllSessions(
       WriteRequest writeRequest, WriteReport refusalReport)
       throws InterruptedException, ExecutionException {
     WriteReport dry = node.write(toDryRunRequestWithoutForce(writeRequest)).get();

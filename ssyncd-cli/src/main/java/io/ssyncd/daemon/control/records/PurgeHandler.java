@@ -55,7 +55,7 @@ public final class PurgeHandler implements ControlHandler {
       return;
     }
     String address = request.path("address").asText();
-    if (report.purged().isEmpty() && !address.isEmpty() && !SearchTerm.isAddress(address)) {
+    if (report.purged().isEmpty() && !address.isEmpty() && !SearchTerm.isIpOrMacAddress(address)) {
       reply.sendError(
           ExitCode.USAGE,
           "no session matches, and the argument is not an IP address: "

@@ -88,7 +88,7 @@ final class RecordDisplayOrder {
 
   /** Groups records by Pound service or by table, in display order. No group is empty. */
   static Collection<List<SessionRecord>> groupByService(
-      Collection<SessionRecord> records, RecordJsonConverter json) {
+      Collection<SessionRecord> records, RecordJsonConverter converter) {
     // Group the records in two passes. This first pass groups them by the service identifier stored
     // in each record. The second pass looks up each identifier in the local proxy configuration,
     // which then costs one lookup per group instead of one per session.
@@ -97,7 +97,7 @@ final class RecordDisplayOrder {
       SessionKey key = record.key();
       byStoredService
           .computeIfAbsent(
-              RecordGroupKey.of(key, json.serviceFieldsFromReplicatedState(key)),
+              RecordGroupKey.of(key, converter.serviceFieldsFromReplicatedState(key)),
               part -> new ArrayList<>())
           .add(record);
     }
@@ -106,7 +106,7 @@ final class RecordDisplayOrder {
       SessionKey first = equal.get(0).key();
       parts
           .computeIfAbsent(
-              RecordGroupKey.of(first, json.serviceFields(first)), part -> new ArrayList<>())
+              RecordGroupKey.of(first, converter.serviceFields(first)), part -> new ArrayList<>())
           .addAll(equal);
     }
     return parts.values();

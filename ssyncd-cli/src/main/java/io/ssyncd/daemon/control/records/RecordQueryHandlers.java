@@ -82,12 +82,12 @@ public final class RecordQueryHandlers {
    * uses.
    */
   static List<ObjectNode> countsByService(
-      Map<SessionRecord, Integer> sessionCountsBySampleSession, RecordJsonConverter json) {
+      Map<SessionRecord, Integer> sessionCountsBySampleSession, RecordJsonConverter converter) {
     List<ObjectNode> services = new ArrayList<>();
     for (List<SessionRecord> part :
-        RecordDisplayOrder.groupByService(sessionCountsBySampleSession.keySet(), json)) {
+        RecordDisplayOrder.groupByService(sessionCountsBySampleSession.keySet(), converter)) {
       services.add(
-          RecordJsonConverter.putFields(json.serviceFields(part.get(0).key()), JSON.objectNode())
+          RecordJsonConverter.putFields(converter.serviceFields(part.get(0).key()), JSON.objectNode())
               .put("count", part.stream().mapToInt(sessionCountsBySampleSession::get).sum()));
     }
     return services;

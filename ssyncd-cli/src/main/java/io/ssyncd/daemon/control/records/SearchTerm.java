@@ -75,7 +75,7 @@ final class SearchTerm {
   }
 
   /** Returns whether the text is an IPv4, IPv6 or MAC address. */
-  static boolean isAddress(String text) {
+  static boolean isIpOrMacAddress(String text) {
     return normalizeIpAddress(text) != null || MAC.matcher(text).matches();
   }
 
@@ -139,7 +139,7 @@ final class SearchTerm {
       if (text.startsWith("\\\\", at)) {
         out.write('\\');
         at += 2;
-      } else if (isHexEscape(text, at)) {
+      } else if (startsHexEscapeAt(text, at)) {
         out.write(Integer.parseInt(text.substring(at + 2, at + 4), 16));
         at += 4;
       } else {
@@ -152,10 +152,10 @@ final class SearchTerm {
     return out.toString(StandardCharsets.ISO_8859_1);
   }
 
-  private static boolean isHexEscape(String text, int at) {
-    return text.startsWith("\\x", at)
-        && at + 4 <= text.length()
-        && Character.digit(text.charAt(at + 2), 16) >= 0
-        && Character.digit(text.charAt(at + 3), 16) >= 0;
+  private static boolean startsHexEscapeAt(String text, int index) {
+    return text.startsWith("\\x", index)
+        && index + 4 <= text.length()
+        && Character.digit(text.charAt(index + 2), 16) >= 0
+        && Character.digit(text.charAt(index + 3), 16) >= 0;
   }
 }

@@ -49,7 +49,7 @@ public final class SnapshotHandlers {
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     OutputStream to = new BufferedOutputStream(new ReplyOutputStream(reply), CHUNK_BYTES);
-    Optional<SavedTable> saved = node.save(to, redactor::isForbiddenToClient);
+    Optional<SavedTable> saved = node.save(to, redactor::isSecretKeyThatClientMayNotSee);
     if (saved.isEmpty()) {
       throw new NotPermittedException(
           "the snapshot would contain session keys that may be passwords, so only "
@@ -87,9 +87,9 @@ public final class SnapshotHandlers {
    * bytes would reset the connection, and the client would lose the error.
    */
   private static void drainBodyAndSendError(
-      InputStream body, ControlResponse reply, int exit, Exception cause) throws IOException {
+      InputStream body, ControlResponse reply, int exitCode, Exception cause) throws IOException {
     body.transferTo(OutputStream.nullOutputStream());
-    reply.sendError(exit, String.valueOf(cause.getMessage()));
+    reply.sendError(exitCode, String.valueOf(cause.getMessage()));
   }
 
   private void handleAbandonRestore(ControlResponse reply)

@@ -76,9 +76,9 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
    * Reads the request line without its newline. Returns empty if the client disconnected, or if the
    * request was too long and an error was sent.
    */
-  Optional<byte[]> readRequest(int limit) throws IOException {
-    ByteBuffer buffer = ByteBuffer.allocate(limit);
-    startTimingWaitForClient();
+  Optional<byte[]> readRequest(int maxBytes) throws IOException {
+    ByteBuffer buffer = ByteBuffer.allocate(maxBytes);
+    startClientIoTimer();
     try {
       while (buffer.hasRemaining()) {
         int before = buffer.position();
@@ -95,10 +95,10 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
         }
       }
     } finally {
-      stopTimingWaitForClient();
+      stopClientIoTimer();
       readingRequest = false;
     }
-    sendError(ExitCode.USAGE, "the request exceeds the limit of " + limit + " bytes");
+    sendError(ExitCode.USAGE, "the request exceeds the limit of " + maxBytes + " bytes");
     return Optional.empty();
   }
 
@@ -173,18 +173,18 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
         bytesAfterRequest.get(to, offset, part);
         return part;
       }
-      startTimingWaitForClient();
+      startClientIoTimer();
       try {
         return channel.read(ByteBuffer.wrap(to, offset, length));
       } finally {
-        stopTimingWaitForClient();
+        stopClientIoTimer();
       }
     }
   }
 
   @Override
   public void sendItem(JsonNode item) throws IOException {
-    bufferLine(json.createObjectNode().set("item", item));
+    appendJsonLineToOutputBuffer(json.createObjectNode().set("item", item));
     if (pending.size() >= CHUNK_BYTES) {
       flush();
     }
@@ -195,17 +195,17 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
     ObjectNode last = json.createObjectNode();
     last.put("exit", exit);
     last.set("result", result);
-    bufferLine(last);
+    appendJsonLineToOutputBuffer(last);
     flush();
   }
 
   @Override
   public void sendError(int exit, String error) throws IOException {
-    bufferLine(json.createObjectNode().put("exit", exit).put("error", error));
+    appendJsonLineToOutputBuffer(json.createObjectNode().put("exit", exit).put("error", error));
     flush();
   }
 
-  private void bufferLine(JsonNode node) throws IOException {
+  private void appendJsonLineToOutputBuffer(JsonNode node) throws IOException {
     pending.write(json.writeValueAsString(node).getBytes(StandardCharsets.UTF_8));
     pending.write('\n');
   }
@@ -216,21 +216,21 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
     pending.reset();
     try {
       while (out.hasRemaining()) {
-        startTimingWaitForClient();
+        startClientIoTimer();
         channel.write(out);
       }
     } finally {
-      stopTimingWaitForClient();
+      stopClientIoTimer();
     }
   }
 
-  private void startTimingWaitForClient() {
+  private void startClientIoTimer() {
     // Set the lowest bit so that the timestamp is never 0. The value 0 is reserved for "not waiting
     // for the client".
     waitingSince = System.nanoTime() | 1;
   }
 
-  private void stopTimingWaitForClient() {
+  private void stopClientIoTimer() {
     waitingSince = 0;
   }
 

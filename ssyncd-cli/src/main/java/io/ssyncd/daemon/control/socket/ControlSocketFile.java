@@ -215,7 +215,7 @@ final class ControlSocketFile {
               + path
               + " exists and is not a socket; remove the file or choose another path");
     }
-    if (SocketProbe.hasListener(path)) {
+    if (SocketProbe.isAnyProcessListening(path)) {
       throw new BindException(
           "the control socket " + path + " is in use by another running daemon");
     }

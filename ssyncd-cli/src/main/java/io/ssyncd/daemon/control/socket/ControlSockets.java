@@ -41,18 +41,18 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
     this.requests = requests;
     this.mainSocket = new ControlSocket(mainSocketPath, control.mode(), control.group(), requests);
     try {
-      openSocketForGroupOrRemoveStaleFile(ControlAccessRole.VIEWERS, control.viewers());
-      openSocketForGroupOrRemoveStaleFile(ControlAccessRole.SECRETS, control.secrets());
+      openRoleSocketOrRemoveLeftoverFile(ControlAccessRole.VIEWERS, control.viewers());
+      openRoleSocketOrRemoveLeftoverFile(ControlAccessRole.SECRETS, control.secrets());
     } catch (IOException e) {
       close();
       throw e;
     }
   }
 
-  private void openSocketForGroupOrRemoveStaleFile(ControlAccessRole role, Optional<String> group)
+  private void openRoleSocketOrRemoveLeftoverFile(ControlAccessRole role, Optional<String> unixGroup)
       throws IOException {
-    if (group.isPresent()) {
-      roleSockets.put(role, new ControlSocket(role, mainSocketPath, group.get(), requests));
+    if (unixGroup.isPresent()) {
+      roleSockets.put(role, new ControlSocket(role, mainSocketPath, unixGroup.get(), requests));
     } else {
       try {
         ControlSocketFile.removeStale(role.socketPath(mainSocketPath));

@@ -18,16 +18,16 @@ public final class SocketProbe {
    *
    * @throws IOException if the check fails; the message names the path
    */
-  public static boolean hasListener(Path path) throws IOException {
+  public static boolean isAnyProcessListening(Path socketPath) throws IOException {
     try (SocketChannel probe = SocketChannel.open(StandardProtocolFamily.UNIX)) {
       probe.configureBlocking(false);
-      boolean unused = probe.connect(UnixDomainSocketAddress.of(path));
+      boolean unused = probe.connect(UnixDomainSocketAddress.of(socketPath));
       return true;
     } catch (ConnectException refused) {
       return false;
     } catch (IOException e) {
       throw new IOException(
-          "cannot check whether another daemon is using " + path + ": " + ErrorText.describe(e), e);
+          "cannot check whether another daemon is using " + socketPath + ": " + ErrorText.describe(e), e);
     }
   }
 }

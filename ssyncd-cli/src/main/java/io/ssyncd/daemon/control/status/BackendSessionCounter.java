@@ -84,18 +84,18 @@ final class BackendSessionCounter {
   }
 
   private static Collection<BackendSessionCount> countSessionsPerBackend(
-      TableView table, RecordJsonConverter json) {
+      TableView table, RecordJsonConverter converter) {
     Map<BackendKey, BackendSessionCount> counts = new HashMap<>();
     for (Scope scope : table.counts().keySet()) {
       for (SessionRecord record : table.records(scope)) {
-        Fields target = json.backendFieldsFromReplicatedState(record);
+        Fields target = converter.backendFieldsFromReplicatedState(record);
         if (target.isEmpty()) {
           // Records of this kind, such as xt_recent entries, have no backend. All records of one
           // table have the same kind, so skip the rest of the table.
           break;
         }
         counts.computeIfAbsent(
-                new BackendKey(scope, json.serviceFieldsFromReplicatedState(record.key()), target),
+                new BackendKey(scope, converter.serviceFieldsFromReplicatedState(record.key()), target),
                 unused -> new BackendSessionCount(record))
             .sessions++;
       }

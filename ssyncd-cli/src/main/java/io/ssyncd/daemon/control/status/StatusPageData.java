@@ -116,9 +116,9 @@ public final class StatusPageData {
           StatusSummary.describeUpgrade(new StatusResponse(all), TerminalEscaper::escape));
     }
     document.set("warnings", redactedWarningsToJson(status));
-    document.set("feeds", feedStatusesToJson(status));
+    document.set("feeds", farmAndTableStatusesToJson(status));
     document.set("records", recordsByKind(status));
-    document.set("scopes", largestScopesToJson(status));
+    document.set("scopes", largestFarmsAndTablesToJson(status));
     document.put("moreScopes", Math.max(0, status.sessions().size() - MAX_SCOPES));
     return document;
   }
@@ -200,7 +200,7 @@ public final class StatusPageData {
     return warnings;
   }
 
-  private static ArrayNode feedStatusesToJson(NodeStatus status) {
+  private static ArrayNode farmAndTableStatusesToJson(NodeStatus status) {
     ArrayNode feeds = JsonNodeFactory.instance.arrayNode();
     for (NodeStatus.FeedStatus feed : status.feeds()) {
       feeds
@@ -215,7 +215,7 @@ public final class StatusPageData {
     return feeds;
   }
 
-  private static ArrayNode largestScopesToJson(NodeStatus status) {
+  private static ArrayNode largestFarmsAndTablesToJson(NodeStatus status) {
     ArrayNode scopes = JsonNodeFactory.instance.arrayNode();
     status.sessions().entrySet().stream()
         .sorted(Map.Entry.<Scope, Integer>comparingByValue().reversed())
@@ -242,7 +242,7 @@ public final class StatusPageData {
    *       lag is unknown.
    * </ul>
    */
-  public Map<List<String>, Long> currentChartValuesBySeries() {
+  public Map<List<String>, Long> currentValueOfEachChartSeries() {
     Map<List<String>, Long> all = new HashMap<>();
     List<MemberDetails> details = node.memberDetails();
     for (NodeStatus.MemberStatus member : node.status().members()) {
@@ -297,9 +297,9 @@ public final class StatusPageData {
     return counted.rows();
   }
 
-  private static String serviceLabel(JsonNode location) {
-    return location.has("service")
-        ? SessionLocationText.describeListenerAndService(new RecordView(location))
+  private static String serviceLabel(JsonNode sessionLocation) {
+    return sessionLocation.has("service")
+        ? SessionLocationText.describeListenerAndService(new RecordView(sessionLocation))
         : "";
   }
 }

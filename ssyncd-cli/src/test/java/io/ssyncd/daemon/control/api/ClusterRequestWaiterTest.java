@@ -15,7 +15,7 @@ class ClusterRequestWaiterTest {
   private final CompletableFuture<Void> transfer = new CompletableFuture<>();
 
   @Test
-  void transferWithDatasetsSendsProgressUntilItFinishes() {
+  void leadershipTransferSendsProgressWhenDatasetsExist() {
     RecordingReply reply =
         new RecordingReply() {
           @Override

@@ -149,7 +149,7 @@ class ControlClientCredentialsTest {
 
   /** A viewer with the full state digest could use it to verify guesses of secret session keys. */
   @Test
-  void readOnlyUserSeesMaskedStateDigestWhenSessionKeysAreSecret() throws Exception {
+  void readOnlyUserSeesTruncatedStateHashWhenSessionKeysAreSecret() throws Exception {
     List<String> request = List.of("{\"verb\":\"status\"}");
     Process viewer = CLIENT_PROCESSES.get(GROUPS.size());
     passwords = false;

@@ -29,7 +29,7 @@ class SecretRedactorTest {
   @TempDir Path dir;
 
   @Test
-  void hidesSecretKeyButShowsItsHashedName() throws Exception {
+  void replacesSecretSessionKeyWithItsHash() throws Exception {
     SecretRedactor mask =
         SecretRedactor.forRequest(SecretRedactorTest::secret, JSON, request(), EVE);
 

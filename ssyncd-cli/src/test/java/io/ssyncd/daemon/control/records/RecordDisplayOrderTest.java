@@ -65,7 +65,7 @@ class RecordDisplayOrderTest {
    * binary search.
    */
   @Test
-  void sortsSecretKeysByHashedName() {
+  void sortsSecretSessionKeysByHashInsteadOfValue() {
     SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
     List<SessionRecord> all = new ArrayList<>();
     for (int i = 0; i < 100; i++) {

@@ -29,7 +29,7 @@ class SearchTermTest {
   }
 
   @Test
-  void matchesSessionByHashedKeyName() {
+  void matchesSessionByHashOfItsKey() {
     HttpKey key = http(text("client"));
 
     assertThat(searchTerm(KeyName.of(key)).matches(key)).isTrue();
@@ -57,7 +57,7 @@ class SearchTermTest {
   }
 
   @Test
-  void sameKeyInAnotherServiceHasDifferentHashedName() {
+  void sameSessionKeyHasDifferentHashInAnotherService() {
     Bytes guess = Bytes.utf8("YWxpY2U6c2VjcmV0");
     assertThat(KeyName.of(new HttpKey("f1", 0, 1, guess)))
         .isNotEqualTo(KeyName.of(new HttpKey("f1", 0, 0, guess)))
@@ -92,10 +92,10 @@ class SearchTermTest {
   @Test
   void cidrRangesAndHostNamesAreNotAddresses() {
     for (String address : new String[] {"10.0.0.7", "2001:DB8::7", "[::1]", "02:00:00:00:00:07"}) {
-      assertThat(SearchTerm.isAddress(address)).as(address).isTrue();
+      assertThat(SearchTerm.isIpOrMacAddress(address)).as(address).isTrue();
     }
     for (String other : new String[] {"10.0.0.0/24", "999.0.0.1", "localhost", "::1::", "[]", ""}) {
-      assertThat(SearchTerm.isAddress(other)).as(other).isFalse();
+      assertThat(SearchTerm.isIpOrMacAddress(other)).as(other).isFalse();
     }
   }
 

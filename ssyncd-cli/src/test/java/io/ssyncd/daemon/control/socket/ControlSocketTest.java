@@ -233,7 +233,7 @@ class ControlSocketTest {
   }
 
   @Test
-  void doesNotReplaceDirectoryFileOrLiveSocket() throws Exception {
+  void refusesSocketPathTakenByDirectoryOrFileOrRunningDaemon() throws Exception {
     Path directory = Files.createDirectory(dir.resolve("d.sock"));
     Path file = Files.writeString(dir.resolve("f.sock"), "precious");
     Path living = dir.resolve("l.sock");

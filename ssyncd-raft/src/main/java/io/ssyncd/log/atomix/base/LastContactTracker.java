@@ -82,7 +82,7 @@ public final class LastContactTracker {
    * Heartbeat responses alone do not prove such progress. An idle cluster still commits the
    * keep-alive entries of the Raft client sessions.
    */
-  public synchronized boolean hasCommittedWithin(long leaderTerm, Duration window) {
+  public synchronized boolean hasLeaderCommittedWithin(long leaderTerm, Duration window) {
     return hasCommittedInTerm
         && leaderTerm == term
         && nanoTime.getAsLong() - lastCommitNanos <= window.toNanos();

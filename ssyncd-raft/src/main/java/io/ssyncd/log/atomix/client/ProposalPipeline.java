@@ -273,11 +273,11 @@ public final class ProposalPipeline {
     sendNextRequest();
   }
 
-  private void onSuccess(RequestType requestType, ProposalResponse.Success ok) {
+  private void onSuccess(RequestType requestType, ProposalResponse.Success response) {
     retryAtNanos = 0;
     switch (requestType) {
       case OPEN -> {
-        clientSessionId = ok.index();
+        clientSessionId = response.index();
         lastCompletedSequence = 0;
         keepAliveNeeded = false;
         lastKeepAliveNanos = System.nanoTime();
@@ -294,7 +294,7 @@ public final class ProposalPipeline {
         PendingOperation operation = current;
         current = null;
         if (operation != null) {
-          operation.done.complete(ok);
+          operation.done.complete(response);
         }
       }
     }

@@ -83,17 +83,17 @@ final class BoundedKryoInput extends Input {
     return kryo;
   }
 
-  private void deductFromLengthBudgetOrThrow(long elements) {
+  private void deductFromLengthBudgetOrThrow(long declaredLength) {
     remainingBudget = Math.min(remainingBudget, limit - position);
-    if (elements < 0 || elements > remainingBudget) {
+    if (declaredLength < 0 || declaredLength > remainingBudget) {
       throw new KryoException(
           "the Raft message declares a length of "
-              + elements
+              + declaredLength
               + ", but only "
               + remainingBudget
               + " bytes remain");
     }
-    remainingBudget -= elements;
+    remainingBudget -= declaredLength;
   }
 
   /** Validates the length prefix at the current position without consuming it. */

@@ -48,8 +48,8 @@ public final class FieldWriter {
   }
 
   /** Writes a member as {@code name | host | port u16 | witness u8}. */
-  public FieldWriter writeMember(String name, MemberAddress at) {
-    return writeName(name).writeName(at.host()).writeU16(at.port()).writeBoolean(at.witness());
+  public FieldWriter writeMember(String name, MemberAddress address) {
+    return writeName(name).writeName(address.host()).writeU16(address.port()).writeBoolean(address.witness());
   }
 
   /** Writes a one-byte member count, followed by the members. */

@@ -108,7 +108,7 @@ public final class RaftKryoRegistrations {
 
   /** The types in Raft messages between members. */
   static final Namespace PROTOCOL =
-      basicTypesBuilder()
+      newNamespaceBuilderWithBasicTypes()
           .nextId(FIRST_PROTOCOL_TYPE_ID)
           .register(OpenSessionRequest.class)
           .register(OpenSessionResponse.class)
@@ -178,7 +178,7 @@ public final class RaftKryoRegistrations {
    * configuration.
    */
   public static final Namespace STORAGE =
-      basicTypesBuilder()
+      newNamespaceBuilderWithBasicTypes()
           .nextId(FIRST_STORAGE_TYPE_ID)
           .register(CloseSessionEntry.class)
           .register(CommandEntry.class)
@@ -203,11 +203,11 @@ public final class RaftKryoRegistrations {
 
   /** The types in an Atomix service configuration. */
   public static final Namespace CONFIGURATION =
-      basicTypesBuilder().register(ServiceConfig.class).build("ServiceConfig");
+      newNamespaceBuilderWithBasicTypes().register(ServiceConfig.class).build("ServiceConfig");
 
   private RaftKryoRegistrations() {}
 
-  private static Namespace.Builder basicTypesBuilder() {
+  private static Namespace.Builder newNamespaceBuilderWithBasicTypes() {
     return Namespace.builder()
         .register(byte[].class)
         .register(new RejectingSerializer(), AtomicBoolean.class)

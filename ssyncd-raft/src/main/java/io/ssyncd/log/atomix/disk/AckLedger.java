@@ -52,12 +52,12 @@ public final class AckLedger implements AutoCloseable {
    * truncation lowers {@link #index} but not this term, so the term may then belong to a removed
    * entry.
    */
-  public synchronized long term() {
+  public synchronized long acknowledgedTerm() {
     return term;
   }
 
   /** Returns the last acknowledged log index, or 0 if no entry was acknowledged. */
-  public synchronized long index() {
+  public synchronized long acknowledgedIndex() {
     return index;
   }
 
@@ -93,12 +93,12 @@ public final class AckLedger implements AutoCloseable {
   }
 
   private void write(
-      long newTerm, long newIndex, boolean newDurable, SlotFile.SlotSyncPolicy durability)
+      long newTerm, long newIndex, boolean isLogSynced, SlotFile.SlotSyncPolicy syncPolicy)
       throws IOException {
-    file.write(encode(newTerm, newIndex, newDurable), durability);
+    file.write(encode(newTerm, newIndex, isLogSynced), syncPolicy);
     term = newTerm;
     index = newIndex;
-    durable = newDurable;
+    durable = isLogSynced;
   }
 
   private static byte[] encodeInitialState() {

@@ -27,9 +27,9 @@ public record FreeSpace(Path directory, long minFreeBytes) {
   /**
    * The result of one free space check.
    *
-   * @param bytes the free space available to this user
+   * @param freeBytes the free space available to this user
    */
-  public record Measurement(FreeSpaceLevel state, long bytes) {}
+  public record Measurement(FreeSpaceLevel level, long freeBytes) {}
 
   /** Queries the free space. The call may be slow on a network file system. */
   public Measurement measure() throws IOException {

@@ -40,12 +40,12 @@ public final class RaftLogVerifier {
    * @return the last index of the log
    * @throws LogRefusedException if a durably acknowledged entry or a required snapshot is missing
    */
-  public long verifyAndRecover(VoteAndAckFiles ledgers, long snapshotIndex)
+  public long verifyAndRecover(VoteAndAckFiles voteAndAckFiles, long snapshotIndex)
       throws LogRefusedException {
-    AckLedger acks = ledgers.acks();
+    AckLedger acks = voteAndAckFiles.acks();
     try {
       LogScanResult scan = LogScanResult.scan(directory, prefix, maxEntryBytes, snapshotIndex);
-      if (scan.lastIndex() < acks.index()) {
+      if (scan.lastIndex() < acks.acknowledgedIndex()) {
         handleLostEntries(scan, acks);
       }
       if (scan.firstIndex() > snapshotIndex + 1) {
@@ -60,9 +60,9 @@ public final class RaftLogVerifier {
                     : "the newest snapshot ends at index " + snapshotIndex,
                 RejoinInstructions.formatRecoverySteps(directory)));
       }
-      if (scan.lastIndex() > 0 || ledgers.highestTerm() > 0) {
+      if (scan.lastIndex() > 0 || voteAndAckFiles.highestTerm() > 0) {
         TermAndVoteFileValidator.validate(
-            directory.resolve(prefix + ".meta"), ledgers.highestTerm());
+            directory.resolve(prefix + ".meta"), voteAndAckFiles.highestTerm());
       }
       if (scan.damage() != null) {
         log.warn(
@@ -91,8 +91,8 @@ public final class RaftLogVerifier {
                 + " index %d of term %d%s",
             directory,
             scan.lastIndex(),
-            acks.index(),
-            acks.term(),
+            acks.acknowledgedIndex(),
+            acks.acknowledgedTerm(),
             scan.damage() == null ? "" : " (" + scan.damage() + ")");
     if (acks.isLogSyncedToAcknowledgedIndex()) {
       throw new LogRefusedException(

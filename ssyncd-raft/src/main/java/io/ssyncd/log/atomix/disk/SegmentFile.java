@@ -47,7 +47,7 @@ record SegmentFile(
         new DataInputStream(new BufferedInputStream(Files.newInputStream(path), BUFFER_BYTES))) {
       long first;
       try {
-        first = readHeader(in, id, Files.size(path));
+        first = readFirstIndexFromHeader(in, id, Files.size(path));
       } catch (EOFException e) {
         return withDamagedHeader(
             path, "the segment header is truncated after " + Files.size(path) + " bytes");
@@ -70,7 +70,7 @@ record SegmentFile(
     }
   }
 
-  private static long readHeader(DataInputStream in, long id, long fileBytes)
+  private static long readFirstIndexFromHeader(DataInputStream in, long expectedSegmentNumber, long fileBytes)
       throws IOException, DamagedHeaderException {
     int version = in.readInt();
     long foundId = in.readLong();
@@ -78,7 +78,7 @@ record SegmentFile(
     int size = in.readInt();
     int unused = in.readInt();
     in.skipNBytes(HEADER_BYTES - HEADER_READ_BYTES);
-    if (version != VERSION || foundId != id || first < 1 || size < fileBytes) {
+    if (version != VERSION || foundId != expectedSegmentNumber || first < 1 || size < fileBytes) {
       throw new DamagedHeaderException(
           String.format(
               "the segment header is damaged (version %d, number %d, first index %d, size %d)",
@@ -88,8 +88,8 @@ record SegmentFile(
   }
 
   private static SegmentFile scanEntries(
-      Path path, DataInputStream in, long first, int maxEntryBytes) throws IOException {
-    long index = first - 1;
+      Path path, DataInputStream in, long firstEntryIndex, int maxEntryBytes) throws IOException {
+    long index = firstEntryIndex - 1;
     long offset = HEADER_BYTES;
     byte[] entry = new byte[maxEntryBytes];
     try {
@@ -97,12 +97,12 @@ record SegmentFile(
         int length = in.readInt();
         int expected = in.readInt();
         if (length == 0) {
-          return new SegmentFile(path, first, index, offset, null);
+          return new SegmentFile(path, firstEntryIndex, index, offset, null);
         }
         if (length < 0 || length > maxEntryBytes) {
           return new SegmentFile(
               path,
-              first,
+              firstEntryIndex,
               index,
               offset,
               "the log entry at byte " + offset + " has an invalid length of " + length + " bytes");
@@ -113,7 +113,7 @@ record SegmentFile(
         if ((int) checksum.getValue() != expected) {
           return new SegmentFile(
               path,
-              first,
+              firstEntryIndex,
               index,
               offset,
               "the log entry at byte " + offset + " has a wrong checksum");
@@ -125,7 +125,7 @@ record SegmentFile(
       // The segment file ended without an end marker, so it is either full or truncated. Treat it
       // as intact here. The startup verification later detects a truncation by comparing the log's
       // last index with the last acknowledged index.
-      return new SegmentFile(path, first, index, offset, null);
+      return new SegmentFile(path, firstEntryIndex, index, offset, null);
     }
   }
 

@@ -81,15 +81,15 @@ public final class SegmentPreallocator implements AutoCloseable {
   }
 
   /**
-   * Returns the end offset of the last block with non-zero bytes, or {@code from} if the rest of
+   * Returns the end offset of the last block with non-zero bytes, or {@code startOffset} if the rest of
    * the file is zero. The file is read backwards to avoid kernel read-ahead. Read-ahead caches the
    * file in large units, and every later sync would have to write back an entire unit.
    */
-  private long findEndOfStaleData(Path file, long from) throws IOException {
+  private long findEndOfStaleData(Path file, long startOffset) throws IOException {
     ByteBuffer read = ByteBuffer.allocateDirect(READ_BYTES);
     try (FileChannel in = FileChannel.open(file, StandardOpenOption.READ)) {
-      for (long end = in.size(); end > from; end -= read.limit()) {
-        read.clear().limit((int) Math.min(READ_BYTES, end - from));
+      for (long end = in.size(); end > startOffset; end -= read.limit()) {
+        read.clear().limit((int) Math.min(READ_BYTES, end - startOffset));
         while (read.hasRemaining()) {
           if (in.read(read, end - read.remaining()) < 0) {
             throw new IOException("the log segment " + file + " shrank while it was being read");
@@ -100,7 +100,7 @@ public final class SegmentPreallocator implements AutoCloseable {
         }
       }
     }
-    return from;
+    return startOffset;
   }
 
   private void openSegment(long newSegmentNumber, Path file, long endOffset) throws IOException {

@@ -59,7 +59,7 @@ public record VoteAndAckFiles(VoteLedger votes, AckLedger acks) implements AutoC
 
   /** Returns the highest term in which this member voted or acknowledged an entry. */
   public long highestTerm() {
-    return Math.max(votes.term(), acks.term());
+    return Math.max(votes.term(), acks.acknowledgedTerm());
   }
 
   @Override
@@ -68,9 +68,9 @@ public record VoteAndAckFiles(VoteLedger votes, AckLedger acks) implements AutoC
     closeQuietly(acks);
   }
 
-  private static void closeQuietly(AutoCloseable ledger) {
+  private static void closeQuietly(AutoCloseable voteOrAckFile) {
     try {
-      ledger.close();
+      voteOrAckFile.close();
     } catch (Exception e) {
       log.warn("Cannot close the file that records this member's votes or acknowledgements.", e);
     }

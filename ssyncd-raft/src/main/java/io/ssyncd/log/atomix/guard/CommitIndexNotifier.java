@@ -81,12 +81,12 @@ public final class CommitIndexNotifier {
     }
   }
 
-  private void onRequestCompleted(MemberId member, long index, @Nullable Throwable error) {
+  private void onRequestCompleted(MemberId member, long sentCommitIndex, @Nullable Throwable error) {
     membersInFlight.remove(member);
     if (error != null) {
       log.debug(
           "Cannot send the commit index to {}. The next heartbeat will carry it.", member, error);
-    } else if (latestCommitIndex > index) {
+    } else if (latestCommitIndex > sentCommitIndex) {
       context.getThreadContext().execute(this::onCommit);
     }
   }

@@ -87,7 +87,7 @@ public final class ConfigurationTracker {
    * when this member has appended a membership change that the leader's log lacks. Without this
    * method, Atomix would ignore the leader's configuration and keep the change.
    */
-  void revertToLeaderConfigurationIfOlder(ConfigureRequest request) {
+  void rollBackIfLeaderConfigurationIsOlder(ConfigureRequest request) {
     Configuration current = context.getCluster().getConfiguration();
     if (current == null
         || request.term() != context.getTerm()

@@ -89,7 +89,7 @@ public final class ElectionEligibility {
     return appends;
   }
 
-  CommitIndexNotifier commitNotifier() {
+  CommitIndexNotifier commitIndexNotifier() {
     return commitNotifier;
   }
 
@@ -126,10 +126,10 @@ public final class ElectionEligibility {
     return callOnRaftThread(stickiness::rejectPreVoteIfLeaderIsAlive);
   }
 
-  public CompletableFuture<Boolean> mayVoteFor(LastEntry candidate) {
+  public CompletableFuture<Boolean> mayVoteFor(LastEntry candidateLastEntry) {
     return callOnRaftThread(
         () ->
-            candidate.index() >= snapshotIndex() && lostLog.mayVoteFor(lastLogEntry(), candidate));
+            candidateLastEntry.index() >= snapshotIndex() && lostLog.mayVoteFor(lastLogEntry(), candidateLastEntry));
   }
 
   /**
@@ -190,7 +190,7 @@ public final class ElectionEligibility {
       ConfigureRequest request, ConfigureResponse response) {
     return callOnRaftThread(
         () -> {
-          configurations.revertToLeaderConfigurationIfOlder(request);
+          configurations.rollBackIfLeaderConfigurationIsOlder(request);
           configurations.persistConfiguration();
           return response;
         });

@@ -100,7 +100,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
   @Override
   public CompletableFuture<AppendResponse> append(MemberId member, AppendRequest request) {
     requireElectionEligibility()
-        .commitNotifier()
+        .commitIndexNotifier()
         .recordSentCommitIndex(member, request.commitIndex());
     CompletableFuture<Void> syncCompleted = syncer.whenSynced();
     CompletableFuture<AppendResponse> responseFuture =
@@ -357,9 +357,9 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
   }
 
   private static <T extends RaftResponse> CompletableFuture<T> errorResponse(
-      RaftResponse.Builder<?, T> response, String reason) {
+      RaftResponse.Builder<?, T> responseBuilder, String reason) {
     return CompletableFuture.completedFuture(
-        response
+        responseBuilder
             .withStatus(RaftResponse.Status.ERROR)
             .withError(RaftError.Type.ILLEGAL_MEMBER_STATE, reason)
             .build());

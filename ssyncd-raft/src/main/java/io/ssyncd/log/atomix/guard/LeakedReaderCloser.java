@@ -21,7 +21,7 @@ public final class LeakedReaderCloser {
     this.context = context;
   }
 
-  public void closeReplacedReaders() {
+  public void closeReplacedLogReaders() {
     List<RaftMemberContext> members = context.getCluster().getRemoteMemberStates();
     for (RaftMemberContext member : members) {
       RaftLogReader currentReader = member.getLogReader();

@@ -61,7 +61,7 @@ public final class LivenessWatchdog {
             timeout.multipliedBy(ELECTION_TIMEOUTS_BEFORE_PRE_VOTE), timeout, System.nanoTime());
   }
 
-  public void recoverFromStalls() {
+  public void recoverStalledElectionOrReplication() {
     RaftServer.Role role = context.getRole();
     if (role == RaftServer.Role.LEADER) {
       resetBackoffOfReachableMembers();

@@ -35,12 +35,12 @@ final class LogPrefixGuard {
   }
 
   /** Returns a copy of the append request without the given number of leading entries. */
-  static AppendRequest dropLeadingEntries(AppendRequest request, int entries) {
-    List<RaftLogEntry> rest = request.entries().subList(entries, request.entries().size());
+  static AppendRequest dropLeadingEntries(AppendRequest request, int entryCount) {
+    List<RaftLogEntry> rest = request.entries().subList(entryCount, request.entries().size());
     return AppendRequest.builder()
         .withTerm(request.term())
         .withLeader(request.leader())
-        .withPrevLogIndex(request.prevLogIndex() + entries)
+        .withPrevLogIndex(request.prevLogIndex() + entryCount)
         .withPrevLogTerm(0)
         .withEntries(rest)
         .withCommitIndex(request.commitIndex())

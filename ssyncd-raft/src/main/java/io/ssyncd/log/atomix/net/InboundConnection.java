@@ -177,9 +177,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     }
   }
 
-  private void handleHandshake(ChannelHandlerContext context, HandshakeRequest hello) {
+  private void handleHandshake(ChannelHandlerContext context, HandshakeRequest handshake) {
     JoinService activeJoinService = joinService.get();
-    if (activeJoinService != null && hello.isJoinRequest()) {
+    if (activeJoinService != null && handshake.isJoinRequest()) {
       // A join request needs no member handshake, so the join request handler takes over. The
       // handshake timer then closes the connection without logging a warning.
       handshakeAbandoned = true;
@@ -190,22 +190,22 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
           .replace(
               this,
               "introduction",
-              new JoinRequestHandler(activeJoinService, hello.from(), rejectedPeerLog));
+              new JoinRequestHandler(activeJoinService, handshake.from(), rejectedPeerLog));
       return;
     }
-    HandshakeResponse refusal = findRejection(context.channel(), hello);
+    HandshakeResponse refusal = findRejection(context.channel(), handshake);
     if (refusal != null) {
       counters.rejectedHandshakes.increment();
       sendRejectionAndClose(context, refusal);
       return;
     }
     Channel older =
-        connectionLimiter.admitAndReturnConnectionToClose(context.channel(), hello.from());
+        connectionLimiter.admitAndReturnConnectionToClose(context.channel(), handshake.from());
     if (older != null) {
       counters.tooManyConnections.increment();
       Channels.close(older);
     }
-    peerName = hello.from();
+    peerName = handshake.from();
     context.pipeline().replace("split", "frames", newFrameDecoder());
     var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));
   }
@@ -228,18 +228,18 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
             .addListener(ChannelFutureListener.CLOSE);
   }
 
-  private @Nullable HandshakeResponse findRejection(Channel channel, HandshakeRequest hello) {
-    if (hello.isJoinRequest()) {
+  private @Nullable HandshakeResponse findRejection(Channel channel, HandshakeRequest handshake) {
+    if (handshake.isJoinRequest()) {
       return HandshakeResponse.rejection(
           identity.self() + " does not accept join requests at present");
     }
-    if (!hello.cluster().equals(identity.cluster())) {
+    if (!handshake.cluster().equals(identity.cluster())) {
       String reason =
           identity.self()
               + " belongs to cluster "
               + identity.cluster()
               + ", not "
-              + hello.cluster();
+              + handshake.cluster();
       return joinService.get() == null
           ? HandshakeResponse.rejection(reason)
           : HandshakeResponse.clusterDissolvedRejection(reason);
@@ -253,21 +253,21 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       counters.notAllowed.increment();
       return addressRejection;
     }
-    if (!hello.to().equals(identity.self())) {
+    if (!handshake.to().equals(identity.self())) {
       return HandshakeResponse.rejection(
-          "the member at this address is " + identity.self() + ", not " + hello.to());
+          "the member at this address is " + identity.self() + ", not " + handshake.to());
     }
-    if (!addressBook.contains(hello.from())) {
-      return HandshakeResponse.notAMemberRejection(notAMemberMessage(hello.from()));
+    if (!addressBook.contains(handshake.from())) {
+      return HandshakeResponse.notAMemberRejection(notAMemberMessage(handshake.from()));
     }
-    if (hello.from().equals(identity.self())) {
+    if (handshake.from().equals(identity.self())) {
       return HandshakeResponse.rejection("both hosts have the member name " + identity.self());
     }
-    if (tls != null && (certifiedName == null || !certifiedName.member().equals(hello.from()))) {
+    if (tls != null && (certifiedName == null || !certifiedName.member().equals(handshake.from()))) {
       counters.wrongNames.increment();
       return HandshakeResponse.rejection(
           "the connecting host claims to be "
-              + hello.from()
+              + handshake.from()
               + ", but its certificate is for "
               + certifiedName);
     }
@@ -279,7 +279,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   }
 
   private void onRequestFrame(ChannelHandlerContext context, String peer, TransportFrame frame) {
-    if (frame.kind() != TransportFrame.REQUEST) {
+    if (frame.frameType() != TransportFrame.REQUEST) {
       throw new IllegalArgumentException("the peer sent a response where a request was expected");
     }
     if (!partitionFilter.allowsMessage(peer, identity.self())) {
@@ -337,14 +337,14 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     return Objects.requireNonNullElse(cause.getMessage(), cause.toString());
   }
 
-  private void sendResponse(Channel channel, String to, TransportFrame frame) {
-    if (!partitionFilter.allowsMessage(identity.self(), to) || !channel.isActive()) {
+  private void sendResponse(Channel channel, String requesterName, TransportFrame frame) {
+    if (!partitionFilter.allowsMessage(identity.self(), requesterName) || !channel.isActive()) {
       return;
     }
     if (frame.size() > TransportFrame.MAX_BYTES) {
       sendResponse(
           channel,
-          to,
+          requesterName,
           TransportFrame.errorResponse(
               frame.id(), "the response is too large (" + frame.size() + " bytes)"));
       return;

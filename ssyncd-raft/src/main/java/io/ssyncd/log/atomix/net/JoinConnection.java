@@ -31,9 +31,9 @@ public final class JoinConnection {
   /**
    * Sends a join request and waits for the response.
    *
-   * @param name this host's name
-   * @param from this host's source address
-   * @param to the address of a running member
+   * @param joiningMemberName this host's name
+   * @param sourceAddress this host's source address
+   * @param memberAddress the address of a running member
    * @param key the shared key that both hosts must have, if any
    * @param request the encoded join request
    * @return the encoded response
@@ -41,36 +41,36 @@ public final class JoinConnection {
    *     the message is suitable for an operator
    */
   public static byte[] sendJoinRequest(
-      String name, InetAddress from, InetSocketAddress to, Optional<SharedKey> key, byte[] request)
+      String joiningMemberName, InetAddress sourceAddress, InetSocketAddress memberAddress, Optional<SharedKey> key, byte[] request)
       throws IOException {
     try (Socket socket = new Socket()) {
       socket.setSoTimeout(READ_TIMEOUT_MILLIS);
-      if (!from.isAnyLocalAddress()) {
-        socket.bind(new InetSocketAddress(from, 0));
+      if (!sourceAddress.isAnyLocalAddress()) {
+        socket.bind(new InetSocketAddress(sourceAddress, 0));
       }
-      socket.connect(to, CONNECT_TIMEOUT_MILLIS);
+      socket.connect(memberAddress, CONNECT_TIMEOUT_MILLIS);
       DataInputStream in = new DataInputStream(socket.getInputStream());
       OutputStream out = socket.getOutputStream();
-      performHandshake(HandshakeRequest.forJoinRequest(name), key, in, out);
+      performHandshake(HandshakeRequest.forJoinRequest(joiningMemberName), key, in, out);
       send(out, TransportFrame.request(1, JoinService.SUBJECT, request).encode(ALLOCATOR));
       return readResponse(in);
     } catch (SocketTimeoutException e) {
-      throw new IOException(formatAddress(to) + " did not respond before the timeout", e);
+      throw new IOException(formatAddress(memberAddress) + " did not respond before the timeout", e);
     } catch (EOFException e) {
-      throw new IOException(formatAddress(to) + " closed the connection", e);
+      throw new IOException(formatAddress(memberAddress) + " closed the connection", e);
     } catch (IllegalArgumentException e) {
-      throw new IOException(formatAddress(to) + " sent an invalid response: " + e.getMessage(), e);
+      throw new IOException(formatAddress(memberAddress) + " sent an invalid response: " + e.getMessage(), e);
     } catch (IOException e) {
-      throw new IOException(formatAddress(to) + ": " + e.getMessage(), e);
+      throw new IOException(formatAddress(memberAddress) + ": " + e.getMessage(), e);
     }
   }
 
   private static void performHandshake(
-      HandshakeRequest hello, Optional<SharedKey> key, DataInputStream in, OutputStream out)
+      HandshakeRequest handshake, Optional<SharedKey> key, DataInputStream in, OutputStream out)
       throws IOException {
     KeyExchange.ClientSide exchange =
-        key.map(shared -> new KeyExchange.ClientSide(shared, hello)).orElse(null);
-    send(out, exchange == null ? hello.encode(ALLOCATOR) : exchange.encodeHello(ALLOCATOR));
+        key.map(shared -> new KeyExchange.ClientSide(shared, handshake)).orElse(null);
+    send(out, exchange == null ? handshake.encode(ALLOCATOR) : exchange.encodeHello(ALLOCATOR));
     ByteBuf response = readHandshakeMessage(in);
     while (exchange != null && KeyExchange.isKeyExchangeMessage(response)) {
       @Nullable ByteBuf next = exchange.handleResponse(response, ALLOCATOR);
@@ -94,7 +94,7 @@ public final class JoinConnection {
       throw new IOException("the peer's response has an invalid length of " + length + " bytes");
     }
     TransportFrame frame = TransportFrame.decode(Unpooled.wrappedBuffer(in.readNBytes(length)));
-    if (frame.kind() != TransportFrame.RESPONSE) {
+    if (frame.frameType() != TransportFrame.RESPONSE) {
       throw new IOException(
           "the peer could not handle the join request: "
               + new String(frame.payload(), StandardCharsets.UTF_8));
@@ -117,8 +117,8 @@ public final class JoinConnection {
     out.flush();
   }
 
-  private static String formatAddress(InetSocketAddress to) {
-    String host = to.getHostString();
-    return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + to.getPort();
+  private static String formatAddress(InetSocketAddress address) {
+    String host = address.getHostString();
+    return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + address.getPort();
   }
 }

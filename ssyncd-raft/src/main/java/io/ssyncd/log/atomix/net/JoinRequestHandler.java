@@ -26,7 +26,7 @@ final class JoinRequestHandler extends SimpleChannelInboundHandler<ByteBuf> {
   protected void channelRead0(ChannelHandlerContext context, ByteBuf in) {
     TransportFrame frame = TransportFrame.decode(in);
     if (requestReceived
-        || frame.kind() != TransportFrame.REQUEST
+        || frame.frameType() != TransportFrame.REQUEST
         || !frame.subject().equals(JoinService.SUBJECT)
         || !(context.channel().localAddress() instanceof InetSocketAddress localAddress)) {
       throw new IllegalArgumentException(

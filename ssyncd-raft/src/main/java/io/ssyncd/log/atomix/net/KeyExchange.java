@@ -51,28 +51,28 @@ final class KeyExchange {
     return nonce;
   }
 
-  private static ByteBuf startMessage(ByteBufAllocator allocator, byte kind) {
+  private static ByteBuf startMessage(ByteBufAllocator allocator, byte messageType) {
     ByteBuf out = allocator.buffer(HandshakeRequest.MAX_BYTES + 2);
-    return out.writeShort(0).writeInt(HandshakeRequest.MAGIC).writeByte(VERSION).writeByte(kind);
+    return out.writeShort(0).writeInt(HandshakeRequest.MAGIC).writeByte(VERSION).writeByte(messageType);
   }
 
-  private static ByteBuf finishMessage(ByteBuf out) {
+  private static ByteBuf fillInLengthPrefix(ByteBuf out) {
     return out.setShort(0, out.writerIndex() - 2);
   }
 
-  private static ByteBuf encodeMessage(ByteBufAllocator allocator, byte kind, byte[] content) {
-    return finishMessage(startMessage(allocator, kind).writeBytes(content));
+  private static ByteBuf encodeMessage(ByteBufAllocator allocator, byte messageType, byte[] content) {
+    return fillInLengthPrefix(startMessage(allocator, messageType).writeBytes(content));
   }
 
-  private static void requireMessageType(ByteBuf in, byte kind) {
+  private static void requireMessageType(ByteBuf in, byte expectedType) {
     if (!isKeyExchangeMessage(in) || in.readableBytes() < 6) {
       throw new IllegalArgumentException("the message is not a shared-key handshake");
     }
     in.skipBytes(5);
     byte found = in.readByte();
-    if (found != kind) {
+    if (found != expectedType) {
       throw new IllegalArgumentException(
-          "the shared-key handshake has message type " + found + " instead of " + kind);
+          "the shared-key handshake has message type " + found + " instead of " + expectedType);
     }
   }
 
@@ -118,7 +118,7 @@ final class KeyExchange {
       HandshakeRequest.writeText(out, hello.cluster());
       HandshakeRequest.writeText(out, hello.from());
       HandshakeRequest.writeText(out, hello.to());
-      return finishMessage(out.writeBytes(ownNonce));
+      return fillInLengthPrefix(out.writeBytes(ownNonce));
     }
 
     /**
@@ -185,7 +185,7 @@ final class KeyExchange {
     }
 
     /** Returns whether the message contains a valid proof that the client has the shared key. */
-    boolean verifyProof(ByteBuf in) {
+    boolean verifyClientHasSharedKey(ByteBuf in) {
       requireMessageType(in, PROOF);
       byte[] receivedProof = readExactlyRemainingBytes(in, SharedKey.PROOF_BYTES);
       return MessageDigest.isEqual(
@@ -193,7 +193,7 @@ final class KeyExchange {
           computeSharedKeyProof(key, CLIENT_PROOF_LABEL, hello, peerNonce, ownNonce));
     }
 
-    ByteBuf encodeProof(ByteBufAllocator allocator) {
+    ByteBuf encodeSharedKeyProof(ByteBufAllocator allocator) {
       return encodeMessage(
           allocator,
           PROOF,

@@ -407,7 +407,7 @@ final class OutboundConnection {
     if (request == null) {
       return;
     }
-    switch (frame.kind()) {
+    switch (frame.frameType()) {
       case TransportFrame.RESPONSE -> request.response().complete(frame.payload());
       case TransportFrame.NO_HANDLER ->
           request

@@ -47,8 +47,8 @@ final class SharedKeyAuthHandler extends SimpleChannelInboundHandler<ByteBuf> {
       KeyExchange.ServerSide newExchange = new KeyExchange.ServerSide(key, in);
       exchange = newExchange;
       var unused = context.writeAndFlush(newExchange.encodeNonce(context.alloc()));
-    } else if (currentExchange.verifyProof(in)) {
-      var unused = context.write(currentExchange.encodeProof(context.alloc()));
+    } else if (currentExchange.verifyClientHasSharedKey(in)) {
+      var unused = context.write(currentExchange.encodeSharedKeyProof(context.alloc()));
       context.pipeline().remove(this);
       ByteBuf plain = currentExchange.clientHandshakeRequest().encode(context.alloc());
       context.fireChannelRead(plain.skipBytes(2));

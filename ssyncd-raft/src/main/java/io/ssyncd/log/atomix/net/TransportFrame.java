@@ -9,12 +9,12 @@ import java.nio.charset.StandardCharsets;
  * length(4) kind(1) id(8)}, with sizes in bytes. A request continues with its subject, which has a
  * one-byte length prefix. The payload comes last. The length field does not count itself.
  *
- * @param kind the frame type, one of this class's constants
+ * @param frameType the frame type, one of this class's constants
  * @param id the request ID, which matches a response to its request
  * @param subject selects the handler of a request; empty in a response
  * @param payload the message body
  */
-record TransportFrame(byte kind, long id, String subject, byte[] payload) {
+record TransportFrame(byte frameType, long id, String subject, byte[] payload) {
   static final byte REQUEST = 1;
   static final byte RESPONSE = 2;
   static final byte NO_HANDLER = 3;
@@ -49,14 +49,14 @@ record TransportFrame(byte kind, long id, String subject, byte[] payload) {
   /** Returns the encoded size in bytes, without the length field. */
   int size() {
     int size = HEADER_BYTES + payload.length;
-    return kind == REQUEST ? size + 1 + subject.getBytes(StandardCharsets.UTF_8).length : size;
+    return frameType == REQUEST ? size + 1 + subject.getBytes(StandardCharsets.UTF_8).length : size;
   }
 
   ByteBuf encode(ByteBufAllocator allocator) {
     int size = size();
     ByteBuf out = allocator.buffer(LENGTH_BYTES + size);
-    out.writeInt(size).writeByte(kind).writeLong(id);
-    if (kind == REQUEST) {
+    out.writeInt(size).writeByte(frameType).writeLong(id);
+    if (frameType == REQUEST) {
       HandshakeRequest.writeText(out, subject);
     }
     return out.writeBytes(payload);

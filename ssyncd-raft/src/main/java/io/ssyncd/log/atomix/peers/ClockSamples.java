@@ -28,23 +28,23 @@ final class ClockSamples {
   /**
    * Adds a clock sample. All times are in microseconds.
    *
-   * @param requestSentTime the local monotonic time when the request was sent
-   * @param peerReceivedTime the remote wall-clock time when the request arrived
-   * @param peerRespondedTime the remote wall-clock time when the response was sent
-   * @param responseReceivedTime the local monotonic time when the response arrived
+   * @param requestSentMicros the local monotonic time when the request was sent
+   * @param peerReceivedMicros the remote wall-clock time when the request arrived
+   * @param peerRespondedMicros the remote wall-clock time when the response was sent
+   * @param responseReceivedMicros the local monotonic time when the response arrived
    */
   void add(
-      long requestSentTime,
-      long peerReceivedTime,
-      long peerRespondedTime,
-      long responseReceivedTime) {
-    long delay = responseReceivedTime - requestSentTime - (peerRespondedTime - peerReceivedTime);
+      long requestSentMicros,
+      long peerReceivedMicros,
+      long peerRespondedMicros,
+      long responseReceivedMicros) {
+    long delay = responseReceivedMicros - requestSentMicros - (peerRespondedMicros - peerReceivedMicros);
     if (delay < 0) {
       // A negative round-trip time means that the remote clock was stepped during the exchange.
       return;
     }
     // This is NTP's clock offset formula, rearranged so that no intermediate sum can overflow.
-    long offset = peerReceivedTime - requestSentTime - delay / 2;
+    long offset = peerReceivedMicros - requestSentMicros - delay / 2;
     if (count > 0) {
       int best = indexOfSampleWithShortestRoundTrip();
       long deviation = Math.abs(offset - offsets[best]);

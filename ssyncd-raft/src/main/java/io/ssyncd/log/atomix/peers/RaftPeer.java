@@ -35,12 +35,12 @@ public final class RaftPeer {
     probeInFlight = false;
   }
 
-  synchronized void onProbeResponse(Probe response, long returnedMicros) {
+  synchronized void onProbeResponse(Probe response, long responseReceivedMicros) {
     clock.add(
         response.sentMicros(),
         response.receivedMicros(),
         response.respondedMicros(),
-        returnedMicros);
+        responseReceivedMicros);
     responses.recordSuccess(System.nanoTime());
     statusMessage = response.statusMessage();
   }

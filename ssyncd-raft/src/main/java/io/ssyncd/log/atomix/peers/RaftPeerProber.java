@@ -151,10 +151,10 @@ public final class RaftPeerProber {
     }
   }
 
-  private CompletableFuture<byte[]> handleProbe(String from, byte[] bytes) {
+  private CompletableFuture<byte[]> handleProbe(String senderName, byte[] encodedProbe) {
     long received = wallMicros();
-    Probe request = Probe.decode(bytes);
-    RaftPeer peer = peers.get(from);
+    Probe request = Probe.decode(encodedProbe);
+    RaftPeer peer = peers.get(senderName);
     if (peer != null) {
       peer.onProbeRequest(request);
     }

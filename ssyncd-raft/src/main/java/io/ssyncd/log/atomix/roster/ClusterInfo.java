@@ -19,14 +19,14 @@ import java.util.TreeMap;
  * is {@code version u8 = 1 | formed u8 | term i64 | last entry: term i64, index i64 |
  * configuration: index i64, term i64, time i64, count u8, (name, type u8)[count] | member list}.
  *
- * @param formed whether the responder has a Raft configuration and a non-empty log
+ * @param isClusterFormed whether the responder has a Raft configuration and a non-empty log
  * @param term the responder's current term
  * @param lastEntry the responder's last log entry
- * @param configuration the Raft configuration, valid only if {@code formed} is true
+ * @param configuration the Raft configuration, valid only if {@code isClusterFormed} is true
  * @param memberList the desired members and their addresses
  */
 public record ClusterInfo(
-    boolean formed,
+    boolean isClusterFormed,
     long term,
     LastEntry lastEntry,
     RaftConfiguration configuration,
@@ -40,11 +40,11 @@ public record ClusterInfo(
    *
    * @param index the index of the configuration's log entry
    * @param term the term of that entry
-   * @param time the timestamp of that entry, in milliseconds since 1970
+   * @param timestampMs the timestamp of that entry, in milliseconds since 1970
    * @param memberTypes the Atomix member type of each member, by name
    */
   public record RaftConfiguration(
-      long index, long term, long time, Map<String, RaftMember.Type> memberTypes) {
+      long index, long term, long timestampMs, Map<String, RaftMember.Type> memberTypes) {
     public static final RaftConfiguration NONE = new RaftConfiguration(0, 0, 1, Map.of());
 
     public static RaftConfiguration of(Configuration configuration) {
@@ -61,8 +61,8 @@ public record ClusterInfo(
       memberTypes.forEach(
           (name, type) ->
               members.add(
-                  new DefaultRaftMember(MemberId.from(name), type, Instant.ofEpochMilli(time))));
-      return new Configuration(index, term, time, members);
+                  new DefaultRaftMember(MemberId.from(name), type, Instant.ofEpochMilli(timestampMs))));
+      return new Configuration(index, term, timestampMs, members);
     }
 
     public boolean isVoter(String name) {
@@ -75,11 +75,11 @@ public record ClusterInfo(
   }
 
   public byte[] encode() {
-    FieldWriter to = new FieldWriter().writeU8(VERSION).writeBoolean(formed);
+    FieldWriter to = new FieldWriter().writeU8(VERSION).writeBoolean(isClusterFormed);
     to.writeI64(term).writeI64(lastEntry.term()).writeI64(lastEntry.index());
     to.writeI64(configuration.index())
         .writeI64(configuration.term())
-        .writeI64(configuration.time());
+        .writeI64(configuration.timestampMs());
     to.writeU8(configuration.memberTypes().size());
     configuration.memberTypes().forEach((name, type) -> to.writeName(name).writeU8(type.ordinal()));
     return to.writeBytes(memberList.encode()).toByteArray();

@@ -74,10 +74,10 @@ public final class LostLogGuard {
    * up-to-date log among the other voters. It may vote only if its own log or the candidate's log
    * has reached that target.
    */
-  public boolean mayVoteFor(LastEntry ownLastEntry, LastEntry candidate) {
+  public boolean mayVoteFor(LastEntry ownLastEntry, LastEntry candidateLastEntry) {
     LastEntry target = catchUpTarget;
     return target == null
         || mayStandForElection(ownLastEntry)
-        || candidate.isAtLeastAsUpToDateAs(target);
+        || candidateLastEntry.isAtLeastAsUpToDateAs(target);
   }
 }

@@ -72,20 +72,20 @@ public final class Membership implements ClusterMembershipService {
    * Stores and uses a member list from the log, a snapshot or another member. A list that is not
    * newer than the current one is ignored.
    */
-  public synchronized void replaceIfNewer(MemberList next) {
-    if (next.index() <= memberList.index()) {
+  public synchronized void replaceIfNewer(MemberList newMemberList) {
+    if (newMemberList.index() <= memberList.index()) {
       return;
     }
-    boolean membersChanged = !next.members().equals(memberList.members());
-    file.write(next.encode());
-    memberList = next;
+    boolean membersChanged = !newMemberList.members().equals(memberList.members());
+    file.write(newMemberList.encode());
+    memberList = newMemberList;
     if (membersChanged) {
       log.info(
           "The cluster members are now {} (since log entry {}).",
-          next.members().keySet(),
-          next.index());
+          newMemberList.members().keySet(),
+          newMemberList.index());
     }
-    listeners.forEach(listener -> listener.accept(next));
+    listeners.forEach(listener -> listener.accept(newMemberList));
   }
 
   @Override

@@ -8,9 +8,9 @@ import java.nio.charset.StandardCharsets;
  * The leader's response to a membership change request.
  *
  * @param code the result
- * @param text the reason for a failure, for the operator; empty on success
+ * @param failureReason the reason for a failure, for the operator; empty on success
  */
-public record MemberChangeResult(Code code, String text) {
+public record MemberChangeResult(Code code, String failureReason) {
   private static final int MAX_BYTES = 2000;
 
   public static final MemberChangeResult DONE = new MemberChangeResult(Code.DONE, "");
@@ -29,22 +29,22 @@ public record MemberChangeResult(Code code, String text) {
     ELSEWHERE
   }
 
-  public static MemberChangeResult ofInvalidChange(String text) {
-    return new MemberChangeResult(Code.REFUSED, text);
+  public static MemberChangeResult ofInvalidChange(String reason) {
+    return new MemberChangeResult(Code.REFUSED, reason);
   }
 
-  public static MemberChangeResult ofRetryableFailure(String text) {
-    return new MemberChangeResult(Code.UNAVAILABLE, text);
+  public static MemberChangeResult ofRetryableFailure(String reason) {
+    return new MemberChangeResult(Code.UNAVAILABLE, reason);
   }
 
-  public static MemberChangeResult notLeader(String text) {
-    return new MemberChangeResult(Code.ELSEWHERE, text);
+  public static MemberChangeResult notLeader(String reason) {
+    return new MemberChangeResult(Code.ELSEWHERE, reason);
   }
 
   public byte[] encode() {
     return new FieldWriter()
         .writeU8(code.ordinal())
-        .writeBytes(text.getBytes(StandardCharsets.UTF_8))
+        .writeBytes(failureReason.getBytes(StandardCharsets.UTF_8))
         .toByteArray();
   }
 

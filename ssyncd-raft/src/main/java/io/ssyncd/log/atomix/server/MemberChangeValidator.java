@@ -41,7 +41,7 @@ public final class MemberChangeValidator {
    * Returns the reason for rejecting a membership change, or null if the change may be proposed.
    */
   public @Nullable MemberChangeResult findRejection(MemberListChange change, boolean force) {
-    if (!reconfiguration.isLeaderAndHasAppliedEarlierTerms()
+    if (!reconfiguration.isLeaderAndHasAppliedEarlierEntries()
         || membership.memberList().index() == 0) {
       return MemberChangeResult.notLeader(
           config.member()

@@ -85,7 +85,7 @@ public final class RaftConfigurationReconciler {
   }
 
   /** Starts the next reconfiguration step if this member is the leader and no step is running. */
-  public void startNextStepIfIdleLeader() {
+  public void advanceReconfigurationIfLeader() {
     if (context.getRole() != RaftServer.Role.LEADER
         || stepInProgress
         || System.nanoTime() < retryAtNanos) {
@@ -109,7 +109,7 @@ public final class RaftConfigurationReconciler {
    * Returns whether this member is the leader and has applied all entries committed in earlier
    * terms.
    */
-  boolean isLeaderAndHasAppliedEarlierTerms() {
+  boolean isLeaderAndHasAppliedEarlierEntries() {
     return context.getRole() == RaftServer.Role.LEADER && readyTerm == context.getTerm();
   }
 

@@ -184,11 +184,11 @@ public final class SnapshotFrame {
       }
     }
 
-    private boolean fillBuffer(int wanted) throws IOException {
-      while (chunk.length - position < wanted && !ended) {
+    private boolean fillBuffer(int minBytes) throws IOException {
+      while (chunk.length - position < minBytes && !ended) {
         readNextChunk();
       }
-      return chunk.length - position >= wanted;
+      return chunk.length - position >= minBytes;
     }
 
     private void readNextChunk() throws IOException {

@@ -41,10 +41,10 @@ public final class StateMachineAdapter {
    * Applies a committed entry to the state machine. Returns one byte, the numeric code of the
    * resulting {@link Outcome}.
    */
-  byte[] apply(long index, long atMs, byte[] entry) {
+  byte[] apply(long index, long proposedAtMs, byte[] entry) {
     halt.throwIfHalted();
     try {
-      Outcome outcome = machine.apply(index, atMs, entry);
+      Outcome outcome = machine.apply(index, proposedAtMs, entry);
       applied.advanceTo(index);
       return new byte[] {(byte) outcome.code()};
     } catch (Throwable cause) {

@@ -47,19 +47,19 @@ public final class DiskSpaceMonitor implements Runnable {
       log.warn("Cannot determine the free disk space in {}.", space.directory(), e);
       return;
     }
-    switch (measurement.state()) {
+    switch (measurement.level()) {
       case ENOUGH -> lowSpaceWarning = Optional.empty();
       case LOW -> {
         String text =
             "Disk space is low: "
-                + space.describeFreeAndRequiredSpace(measurement.bytes())
+                + space.describeFreeAndRequiredSpace(measurement.freeBytes())
                 + ". This member stops if the free space falls below cluster.min-free.";
         if (lowSpaceWarning.isEmpty()) {
           log.warn("{}", text);
         }
         lowSpaceWarning = Optional.of(text);
       }
-      case BELOW_MINIMUM -> stopMember(space.describeFreeAndRequiredSpace(measurement.bytes()));
+      case BELOW_MINIMUM -> stopMember(space.describeFreeAndRequiredSpace(measurement.freeBytes()));
     }
   }
 

@@ -68,7 +68,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
     this.syncer = guards.syncer;
     this.counters = guards.counters;
     this.halt = guards.fatalErrorHandler;
-    zeroSegmentTail();
+    zeroStaleBytesAfterLogEndAndSync();
   }
 
   private interface IoAction {
@@ -124,7 +124,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
       }
       prepareForTruncation(index);
       delegate.truncate(index);
-      runOrHalt(this::zeroSegmentTail);
+      runOrHalt(this::zeroStaleBytesAfterLogEndAndSync);
     }
   }
 
@@ -153,7 +153,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
     delegate.reset(index);
     reader.reset(index);
     logEnd.advanceTo(logEnd.current().term(), delegate.getLastIndex());
-    runOrHalt(this::zeroSegmentTail);
+    runOrHalt(this::zeroStaleBytesAfterLogEndAndSync);
   }
 
   /**
@@ -161,7 +161,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
    * zeros before any new entry is appended. The disk may reorder writes, so after a crash a removed
    * entry could otherwise reappear directly after a new one.
    */
-  private void zeroSegmentTail() throws IOException {
+  private void zeroStaleBytesAfterLogEndAndSync() throws IOException {
     if (preallocator.zeroStaleBytesAfterLogEnd()) {
       ledger.sync();
     }

@@ -59,11 +59,11 @@ public final class IndexedRaftLog extends RaftLog {
     return new RaftLogReader(reader, log, mode);
   }
 
-  private static Object readPrivateField(Class<?> type, String name, Object instance) {
+  private static Object readPrivateField(Class<?> declaringClass, String fieldName, Object instance) {
     try {
-      Field field = type.getDeclaredField(name);
+      Field field = declaringClass.getDeclaredField(fieldName);
       field.setAccessible(true);
-      return Objects.requireNonNull(field.get(instance), name);
+      return Objects.requireNonNull(field.get(instance), fieldName);
     } catch (ReflectiveOperationException e) {
       throw new LinkageError("This version of Atomix is not supported.", e);
     }

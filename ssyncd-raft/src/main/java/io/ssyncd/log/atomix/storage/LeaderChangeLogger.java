@@ -55,11 +55,11 @@ public final class LeaderChangeLogger {
     }
   }
 
-  private void warnLeaderLost(String former) {
-    if (former.equals(self)) {
+  private void warnLeaderLost(String formerLeader) {
+    if (formerLeader.equals(self)) {
       log.warn("This member lost leadership because it had no contact with a quorum.");
     } else {
-      log.warn("Lost contact with the leader {}. Check that host and the network to it.", former);
+      log.warn("Lost contact with the leader {}. Check that host and the network to it.", formerLeader);
     }
   }
 }

@@ -82,7 +82,7 @@ public final class RaftConfigurationFile {
     try {
       byte[] stored = Files.size(file) > MAX_BYTES ? new byte[0] : Files.readAllBytes(file);
       if (backupContent == null) {
-        backupCopy.write(requireValidContent(stored));
+        backupCopy.write(validateAndExtractConfiguration(stored));
       } else if (!Arrays.equals(backupContent, extractContent(stored))) {
         log.warn(
             "The membership file {} differs from its backup copy. Restoring it from {}.",
@@ -142,9 +142,9 @@ public final class RaftConfigurationFile {
   /**
    * Returns the serialised Raft configuration from the file's bytes, and throws if it is invalid.
    */
-  private byte[] requireValidContent(byte[] stored) throws LogRefusedException {
-    String problem = findProblem(stored);
-    byte[] content = extractContent(stored);
+  private byte[] validateAndExtractConfiguration(byte[] fileBytes) throws LogRefusedException {
+    String problem = findProblem(fileBytes);
+    byte[] content = extractContent(fileBytes);
     if (problem != null || content == null) {
       throw unreadableException(String.valueOf(problem));
     }
@@ -177,15 +177,15 @@ public final class RaftConfigurationFile {
     }
   }
 
-  private static @Nullable String findProblem(Configuration stored) {
-    if (stored.index() < 0 || stored.term() < 0 || stored.members().isEmpty()) {
+  private static @Nullable String findProblem(Configuration configuration) {
+    if (configuration.index() < 0 || configuration.term() < 0 || configuration.members().isEmpty()) {
       return "the member list is empty, or its index ("
-          + stored.index()
+          + configuration.index()
           + ") or term ("
-          + stored.term()
+          + configuration.term()
           + ") is negative";
     }
-    for (RaftMember member : stored.members()) {
+    for (RaftMember member : configuration.members()) {
       if (!NAME.matcher(member.memberId().id()).matches() || member.getType() == null) {
         return "a member has an invalid name or no type";
       }

@@ -66,8 +66,8 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
    * Returns whether the log segment with this number exists. Segment N is the newest if N exists
    * and N + 1 does not. These two checks are ten times faster than listing the directory.
    */
-  private boolean segmentExists(long number) {
-    return Files.exists(SegmentFiles.segmentPath(directory, prefix, number));
+  private boolean segmentExists(long segmentNumber) {
+    return Files.exists(SegmentFiles.segmentPath(directory, prefix, segmentNumber));
   }
 
   private void syncChangedSegments() throws IOException {

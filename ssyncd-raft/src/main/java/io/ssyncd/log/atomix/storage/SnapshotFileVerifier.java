@@ -211,13 +211,13 @@ final class SnapshotFileVerifier {
     }
   }
 
-  private static void verifyStateChecksums(Buffer in, int end) throws IOException {
+  private static void verifyStateChecksums(Buffer in, int expectedEndOffset) throws IOException {
     SnapshotFrame.Header unused = SnapshotFrame.readHeader(in);
     SnapshotFrame.Reader reader = new SnapshotFrame.Reader(in);
     reader.skipAndVerifyRemainingBytes();
-    if (in.position() != end) {
+    if (in.position() != expectedEndOffset) {
       throw new IOException(
-          "a section of the snapshot ends at byte " + in.position() + " instead of byte " + end);
+          "a section of the snapshot ends at byte " + in.position() + " instead of byte " + expectedEndOffset);
     }
   }
 }

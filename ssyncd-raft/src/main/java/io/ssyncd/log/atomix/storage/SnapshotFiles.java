@@ -21,12 +21,12 @@ final class SnapshotFiles {
   }
 
   /**
-   * Returns the temporary path to which a snapshot is written. {@code number} distinguishes
+   * Returns the temporary path to which a snapshot is written. {@code uniqueSuffix} distinguishes
    * snapshots with the same index.
    */
-  static Path tempPath(Path file, long number) {
-    return file.resolveSibling(
-        file.getFileName() + TEMP_SUFFIX.substring(SUFFIX.length()) + "-" + number);
+  static Path tempPath(Path snapshotFile, long uniqueSuffix) {
+    return snapshotFile.resolveSibling(
+        snapshotFile.getFileName() + TEMP_SUFFIX.substring(SUFFIX.length()) + "-" + uniqueSuffix);
   }
 
   /** Returns the path to which a corrupt snapshot is renamed. */

@@ -77,7 +77,7 @@ public final class SnapshotTaker {
   private long lastSnapshotBytes;
   private volatile long ownIndex;
 
-  private record WrittenSnapshot(Snapshot snapshot, long bytes, long writtenAtNanos) {}
+  private record WrittenSnapshot(Snapshot snapshot, long sizeBytes, long writtenAtNanos) {}
 
   /**
    * @param files the directory with the log segments and snapshots
@@ -264,43 +264,43 @@ public final class SnapshotTaker {
     }
   }
 
-  private boolean isReadyToFinalize(WrittenSnapshot finished) {
-    if (System.nanoTime() - finished.writtenAtNanos > MAX_FINALIZE_DELAY_NANOS) {
+  private boolean isReadyToFinalize(WrittenSnapshot writtenSnapshot) {
+    if (System.nanoTime() - writtenSnapshot.writtenAtNanos > MAX_FINALIZE_DELAY_NANOS) {
       return true;
     }
-    if (context.getLastApplied() <= finished.snapshot.index()) {
+    if (context.getLastApplied() <= writtenSnapshot.snapshot.index()) {
       return false;
     }
     if (context.getRole() != RaftServer.Role.LEADER) {
       return true;
     }
     for (RaftMemberContext member : context.getCluster().getActiveMemberStates()) {
-      if (member.getFailureCount() == 0 && member.getMatchIndex() <= finished.snapshot.index()) {
+      if (member.getFailureCount() == 0 && member.getMatchIndex() <= writtenSnapshot.snapshot.index()) {
         return false;
       }
     }
     return true;
   }
 
-  private void finalizeSnapshot(WrittenSnapshot finished) {
+  private void finalizeSnapshot(WrittenSnapshot writtenSnapshot) {
     writing = true;
     runOnWriterThread(
         () -> {
           // This call returns only when the snapshot is durable, so the log can safely be compacted
           // afterwards.
-          finished.snapshot.complete();
-          ownIndex = finished.snapshot.index();
-          executeUnlessStopped(() -> compactLogUpToSnapshot(finished), context.getThreadContext());
+          writtenSnapshot.snapshot.complete();
+          ownIndex = writtenSnapshot.snapshot.index();
+          executeUnlessStopped(() -> compactLogUpToSnapshot(writtenSnapshot), context.getThreadContext());
         },
-        "cannot save the snapshot at index " + finished.snapshot.index());
+        "cannot save the snapshot at index " + writtenSnapshot.snapshot.index());
   }
 
-  private void compactLogUpToSnapshot(WrittenSnapshot finished) {
+  private void compactLogUpToSnapshot(WrittenSnapshot writtenSnapshot) {
     try {
-      ReaderSafeCompaction.compact(context, files.compactedSegments(), finished.snapshot.index());
+      ReaderSafeCompaction.compact(context, files.compactedSegments(), writtenSnapshot.snapshot.index());
     } catch (IOException e) {
       throw halt.halt(
-          "cannot compact the Raft log before index " + finished.snapshot.index() + ": " + e, e);
+          "cannot compact the Raft log before index " + writtenSnapshot.snapshot.index() + ": " + e, e);
     }
     runOnWriterThread(
         () -> {
@@ -309,18 +309,18 @@ public final class SnapshotTaker {
           } catch (IOException e) {
             throw new UncheckedIOException(e);
           }
-          executeUnlessStopped(() -> onCompacted(finished), context.getThreadContext());
+          executeUnlessStopped(() -> onCompacted(writtenSnapshot), context.getThreadContext());
         },
-        "cannot delete the log segments before index " + finished.snapshot.index());
+        "cannot delete the log segments before index " + writtenSnapshot.snapshot.index());
   }
 
-  private void onCompacted(WrittenSnapshot finished) {
+  private void onCompacted(WrittenSnapshot writtenSnapshot) {
     writing = false;
-    lastSnapshotBytes = finished.bytes;
+    lastSnapshotBytes = writtenSnapshot.sizeBytes;
     log.info(
         "Saved a snapshot of {} bytes at index {}. The Raft log now uses {} bytes.",
-        finished.bytes,
-        finished.snapshot.index(),
+        writtenSnapshot.sizeBytes,
+        writtenSnapshot.snapshot.index(),
         files.logBytes());
     completeSnapshotRequests();
   }

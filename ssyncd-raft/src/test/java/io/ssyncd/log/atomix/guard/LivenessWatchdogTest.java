@@ -47,7 +47,7 @@ class LivenessWatchdogTest {
               back.incrementFailureCount();
               away.incrementFailureCount();
             }
-            liveness.recoverFromStalls();
+            liveness.recoverStalledElectionOrReplication();
           },
           timeout);
       assertThat(back.getFailureCount()).isZero();

@@ -192,8 +192,8 @@ class KeyedTransportTest {
     KeyExchange.ServerSide accepts =
         new KeyExchange.ServerSide(
             key("k"), connects.encodeHello(UnpooledByteBufAllocator.DEFAULT).skipBytes(2));
-    ByteBuf reflected = accepts.encodeProof(UnpooledByteBufAllocator.DEFAULT).skipBytes(2);
-    assertThat(accepts.verifyProof(reflected)).isFalse();
+    ByteBuf reflected = accepts.encodeSharedKeyProof(UnpooledByteBufAllocator.DEFAULT).skipBytes(2);
+    assertThat(accepts.verifyClientHasSharedKey(reflected)).isFalse();
   }
 
   @Test

@@ -102,7 +102,7 @@ class TransportTest {
   }
 
   @Test
-  void returnsHandlerFailureAndUnknownSubjectAsErrors() throws Exception {
+  void requestFailsIfRemoteHandlerFailsOrIsMissing() throws Exception {
     Transport a = start("a");
     Transport b = start("b");
     b.registerHandler(

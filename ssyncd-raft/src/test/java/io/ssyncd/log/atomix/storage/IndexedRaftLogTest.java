@@ -50,7 +50,7 @@ class IndexedRaftLogTest {
   }
 
   @Test
-  void aReaderAtTheEndDoesNotDecodeTheWholeSegment() {
+  void openingReaderAtEndOfLogDoesNotDecodeWholeSegment() {
     try (RaftLog log = open(1 << 20)) {
       append(log, 1, 20_000);
       decoded.set(0);

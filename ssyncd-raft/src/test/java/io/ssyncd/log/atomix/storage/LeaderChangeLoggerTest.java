@@ -33,7 +33,7 @@ class LeaderChangeLoggerTest {
   }
 
   @Test
-  void warnsOnceForEachLossHoweverManyElectionRoundsFollow() {
+  void warnsOncePerLostLeaderDespiteRepeatedElections() {
     reportLeader("lb2", 1);
     unreachable.add("lb2");
     reportLeader(null, 1);
