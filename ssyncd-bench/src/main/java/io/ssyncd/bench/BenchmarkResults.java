@@ -21,7 +21,8 @@ final class BenchmarkResults {
 
   /** Returns the median of the named measurement, or NaN if it has no values. */
   double median(String measurementName) {
-    List<Double> sorted = values.getOrDefault(measurementName, List.of()).stream().sorted().toList();
+    List<Double> sorted =
+        values.getOrDefault(measurementName, List.of()).stream().sorted().toList();
     int middle = sorted.size() / 2;
     if (sorted.isEmpty()) {
       return Double.NaN;
@@ -53,7 +54,8 @@ final class BenchmarkResults {
    * @param numeratorMeasurement the name of the measurement whose median is divided
    * @param denominatorMeasurement the name of the measurement whose median is the divisor
    */
-  void writeRatio(ObjectNode to, String ratioName, String numeratorMeasurement, String denominatorMeasurement) {
+  void writeRatio(
+      ObjectNode to, String ratioName, String numeratorMeasurement, String denominatorMeasurement) {
     double ratio = median(numeratorMeasurement) / median(denominatorMeasurement);
     if (!Double.isNaN(ratio)) {
       to.put(ratioName, Math.round(ratio * 100) / 100.0);

@@ -123,7 +123,8 @@ final class DrillClients {
    * different backend although their previous backend still exists.
    *
    * @param balancerAddress the address of the balancer that receives the requests
-   * @param farmsToTest the test cases; each is a Pound farm together with an edit of its configuration
+   * @param farmsToTest the test cases; each is a Pound farm together with an edit of its
+   *     configuration
    */
   List<ReassignedClient> sendRequestsAndFindReassignedClients(
       String balancerAddress, List<FarmChange> farmsToTest) throws InterruptedException {
@@ -149,7 +150,8 @@ final class DrillClients {
       }
       return moved;
     } catch (ExecutionException e) {
-      throw new IllegalStateException("a client of " + balancerAddress + " got no answer", e.getCause());
+      throw new IllegalStateException(
+          "a client of " + balancerAddress + " got no answer", e.getCause());
     } finally {
       threads.shutdownNow();
     }

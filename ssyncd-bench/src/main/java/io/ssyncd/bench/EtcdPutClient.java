@@ -95,12 +95,17 @@ final class EtcdPutClient implements AutoCloseable {
   }
 
   /**
-   * Puts the keys numbered from {@code firstKeyNumber} to {@code endKeyNumberExclusive} (exclusive) in increments of {@code
-   * step}, and waits for all responses.
+   * Puts the keys numbered from {@code firstKeyNumber} to {@code endKeyNumberExclusive} (exclusive)
+   * in increments of {@code step}, and waits for all responses.
    *
    * @throws IOException if etcd rejects a put
    */
-  void putKeyRange(SessionKeyGenerator keys, int firstKeyNumber, int step, int endKeyNumberExclusive, int maxInFlight)
+  void putKeyRange(
+      SessionKeyGenerator keys,
+      int firstKeyNumber,
+      int step,
+      int endKeyNumberExclusive,
+      int maxInFlight)
       throws IOException {
     int next = firstKeyNumber;
     int inFlight = 0;

@@ -230,7 +230,9 @@ final class FailoverCluster implements AutoCloseable {
 
   private static boolean isPoundInSync(JsonNode status) {
     return findPoundWriteStatus(status.path("sinks")).path("state").asText().equals("VERIFIED")
-        && findPoundWriteStatus(status.path("materialise").path("sinks")).path("lagEntries").asInt(1)
+        && findPoundWriteStatus(status.path("materialise").path("sinks"))
+                .path("lagEntries")
+                .asInt(1)
             == 0;
   }
 

@@ -50,7 +50,8 @@ final class FileSetInitialSyncBenchmark {
 
   private void runRound(Path roundDirectory) throws IOException {
     ClusterSpec spec =
-        SystemBench.threeMemberSpec(roundDirectory.resolve("ssyncd")).slowDownSessionWritesToMatchRealPound();
+        SystemBench.threeMemberSpec(roundDirectory.resolve("ssyncd"))
+            .slowDownSessionWritesToMatchRealPound();
     for (String member : List.of("lb1", "lb2", "lb3")) {
       Path memberDirectory = Files.createDirectory(roundDirectory.resolve(member));
       spec.addMemberConfigLine(

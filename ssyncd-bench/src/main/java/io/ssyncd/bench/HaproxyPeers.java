@@ -106,7 +106,8 @@ final class HaproxyPeers implements AutoCloseable {
    * them.
    */
   private void awaitPeers() throws IOException, InterruptedException {
-    sendRequestsOfOneConnection(SessionKeyGenerator.withPrefixPaddedToFixedLength("first"), 1, 1, 0, 1);
+    sendRequestsOfOneConnection(
+        SessionKeyGenerator.withPrefixPaddedToFixedLength("first"), 1, 1, 0, 1);
     awaitEntryCount(1);
   }
 
@@ -147,12 +148,18 @@ final class HaproxyPeers implements AutoCloseable {
    * among {@code connectionCount} connections.
    */
   private void sendRequestsOfOneConnection(
-      SessionKeyGenerator keys, int totalEntryCount, int keysPerRequest, int connectionIndex, int connectionCount)
+      SessionKeyGenerator keys,
+      int totalEntryCount,
+      int keysPerRequest,
+      int connectionIndex,
+      int connectionCount)
       throws IOException, InterruptedException {
     try (SocketChannel channel = connect(directory.resolve("clients0"))) {
       InputStream responses = Channels.newInputStream(channel);
       int batch = PIPELINED * keysPerRequest;
-      for (int from = connectionIndex * batch; from < totalEntryCount; from += connectionCount * batch) {
+      for (int from = connectionIndex * batch;
+          from < totalEntryCount;
+          from += connectionCount * batch) {
         StringBuilder requests = new StringBuilder();
         int count = 0;
         for (int i = from; i < Math.min(from + batch, totalEntryCount); i += keysPerRequest) {

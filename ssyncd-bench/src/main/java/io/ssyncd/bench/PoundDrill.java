@@ -153,7 +153,9 @@ public final class PoundDrill {
     // transfer its leadership.
     DaemonMember second = awaitServingLeader();
     sendRequestsAndRecordBackendChanges(
-        "restart", second, changes.stream().filter(c -> c.poundsToRestart().includesLeader()).toList());
+        "restart",
+        second,
+        changes.stream().filter(c -> c.poundsToRestart().includesLeader()).toList());
 
     printProgress(second.name() + " dies");
     second.kill();
@@ -228,7 +230,8 @@ public final class PoundDrill {
   }
 
   private void sendRequestsAndRecordBackendChanges(
-      String stepName, DaemonMember leader, List<FarmChange> farmsToTest) throws InterruptedException {
+      String stepName, DaemonMember leader, List<FarmChange> farmsToTest)
+      throws InterruptedException {
     report.addStep(
         stepName,
         farmsToTest,

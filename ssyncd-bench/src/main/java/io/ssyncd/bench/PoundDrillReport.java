@@ -50,7 +50,8 @@ final class PoundDrillReport {
    * @param testedFarms the farms whose clients sent requests after the step
    * @param reassignedClients the clients that reached a different backend than before
    */
-  void addStep(String stepName, List<FarmChange> testedFarms, List<ReassignedClient> reassignedClients) {
+  void addStep(
+      String stepName, List<FarmChange> testedFarms, List<ReassignedClient> reassignedClients) {
     steps.add(new Step(stepName, testedFarms, reassignedClients));
   }
 
@@ -75,11 +76,13 @@ final class PoundDrillReport {
       steps.forEach(step -> out.printf(" %8s", step.formatReassignedClientCount(change)));
       out.println();
     }
-    steps.forEach(step -> changes.forEach(change -> printExamplesOfReassignedClients(step, change, out)));
+    steps.forEach(
+        step -> changes.forEach(change -> printExamplesOfReassignedClients(step, change, out)));
     return steps.stream().allMatch(step -> step.reassignedClients().isEmpty());
   }
 
-  private static void printExamplesOfReassignedClients(Step step, FarmChange testCase, PrintStream out) {
+  private static void printExamplesOfReassignedClients(
+      Step step, FarmChange testCase, PrintStream out) {
     step.reassignedClientsInTestCase(testCase).stream()
         .limit(EXAMPLES)
         .forEach(

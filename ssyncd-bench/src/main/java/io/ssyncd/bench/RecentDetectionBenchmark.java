@@ -98,7 +98,8 @@ final class RecentDetectionBenchmark {
     return new RecentKey("T", Bytes.of(address));
   }
 
-  private static long measureNanosUntilNewClientIsDetected(ClientNetwork network, TableIntake intake, int clientIndex)
+  private static long measureNanosUntilNewClientIsDetected(
+      ClientNetwork network, TableIntake intake, int clientIndex)
       throws IOException, InterruptedException {
     RecentKey key = recentKeyOfClient(clientIndex);
     long start = System.nanoTime();

@@ -117,13 +117,16 @@ final class ReplicationLatencyProbe {
   }
 
   private static Latencies computeLatencies(
-      long[] scheduledNanos, long[] poundArrivalNanos, List<AtomicLongArray> arrivalNanosPerMember) {
+      long[] scheduledNanos,
+      long[] poundArrivalNanos,
+      List<AtomicLongArray> arrivalNanosPerMember) {
     long[] late = new long[scheduledNanos.length];
     long[] toMajority = new long[scheduledNanos.length];
     long[] toAll = new long[scheduledNanos.length];
     for (int i = 0; i < scheduledNanos.length; i++) {
       int event = i;
-      long[] sorted = arrivalNanosPerMember.stream().mapToLong(a -> a.get(event)).sorted().toArray();
+      long[] sorted =
+          arrivalNanosPerMember.stream().mapToLong(a -> a.get(event)).sorted().toArray();
       if (sorted[0] == 0) {
         throw new IllegalStateException("event " + i + " did not arrive at every member");
       }

@@ -14,11 +14,12 @@ record SessionKeyGenerator(String prefix) {
   static final int LENGTH = 32;
 
   /**
-   * Returns a generator whose keys consist of {@code unpaddedPrefix}, padding dashes and a number. Generators
-   * with different names produce different keys.
+   * Returns a generator whose keys consist of {@code unpaddedPrefix}, padding dashes and a number.
+   * Generators with different names produce different keys.
    */
   static SessionKeyGenerator withPrefixPaddedToFixedLength(String unpaddedPrefix) {
-    return new SessionKeyGenerator(unpaddedPrefix + "-".repeat(LENGTH - 6 - unpaddedPrefix.length()));
+    return new SessionKeyGenerator(
+        unpaddedPrefix + "-".repeat(LENGTH - 6 - unpaddedPrefix.length()));
   }
 
   String key(int keyNumber) {

@@ -167,7 +167,7 @@ public class TableBenchmark {
   /** Measures encoding a batch of mutations into a log entry. */
   @Benchmark
   @OperationsPerInvocation(BATCH)
-  public byte[] encode() {
+  public byte[] encodeLogEntry() {
     builder.clear();
     sampleMutations.forEach(builder::add);
     return builder.encode("lb1", epoch, 1);
@@ -176,7 +176,7 @@ public class TableBenchmark {
   /** Measures decoding a log entry into mutations. */
   @Benchmark
   @OperationsPerInvocation(BATCH)
-  public Entry decode() throws MalformedEntryException {
+  public Entry decodeLogEntry() throws MalformedEntryException {
     return EntryCodec.decode(batch, interner);
   }
 
@@ -186,7 +186,7 @@ public class TableBenchmark {
    */
   @Benchmark
   @OperationsPerInvocation(BATCH)
-  public Outcome makeEncodeAndApplyRefreshes() {
+  public Outcome encodeAndApplySessionUpdates() {
     return applyBatchOfPuts(i -> keys.get(random.nextInt(RECORDS)));
   }
 
@@ -196,7 +196,7 @@ public class TableBenchmark {
    */
   @Benchmark
   @OperationsPerInvocation(BATCH)
-  public Outcome applyRefreshes() {
+  public Outcome applyEncodedSessionUpdates() {
     byte[] entry = batches.get((int) (++sequence % batches.size()));
     ByteBuffer.wrap(entry).putLong(SEQUENCE_OFFSET, sequence);
     return applyLogEntryOrThrow(entry);
@@ -204,7 +204,7 @@ public class TableBenchmark {
 
   /** Measures obtaining the checksum of the replicated state, which {@code status} reports. */
   @Benchmark
-  public String digest() {
+  public String computeDigest() {
     return table.digest();
   }
 
@@ -213,7 +213,7 @@ public class TableBenchmark {
    * Pound.
    */
   @Benchmark
-  public long records() {
+  public long iterateOverSessions() {
     long newest = 0;
     for (SessionRecord record : table.records(FARM)) {
       newest = Math.max(newest, record.usedMs());

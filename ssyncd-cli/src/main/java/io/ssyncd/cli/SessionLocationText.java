@@ -14,7 +14,9 @@ public final class SessionLocationText {
   /** Returns the session's listener and service, such as {@code port 443, service web}. */
   public static String describeListenerAndService(RecordView session) {
     String listener =
-        session.hasListenerPort() ? "port " + session.listenerPort() : "listener #" + session.listenerIndex();
+        session.hasListenerPort()
+            ? "port " + session.listenerPort()
+            : "listener #" + session.listenerIndex();
     return listener
         + ", service "
         + serviceLabel(session)

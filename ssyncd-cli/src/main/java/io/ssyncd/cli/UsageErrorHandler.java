@@ -53,7 +53,8 @@ public final class UsageErrorHandler implements IParameterExceptionHandler {
   public static String unknownCommandMessage(String typedCommand, CommandSpec parent) {
     return "unknown command "
         + typedCommand
-        + formatSuggestion(SpellingSuggester.closestMatch(typedCommand, parent.subcommands().keySet()));
+        + formatSuggestion(
+            SpellingSuggester.closestMatch(typedCommand, parent.subcommands().keySet()));
   }
 
   private static String formatSuggestion(Optional<String> closestMatch) {

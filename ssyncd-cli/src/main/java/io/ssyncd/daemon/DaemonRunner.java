@@ -61,7 +61,8 @@ final class DaemonRunner {
    * Creates a daemon that does not rename its process to "ssyncd", so that keepalived does not
    * mistake it for the real daemon.
    */
-  static DaemonRunner createWithoutRenamingProcess(Settings settings, FilePermissionMonitor permissionMonitor) {
+  static DaemonRunner createWithoutRenamingProcess(
+      Settings settings, FilePermissionMonitor permissionMonitor) {
     return new DaemonRunner(settings, permissionMonitor, /* setsProcessName= */ false);
   }
 

@@ -149,9 +149,7 @@ final class FilePermissionMonitor implements StatusPart {
         .hooks()
         .commands()
         .forEach((on, run) -> files.put("hooks." + on.configKey(), run.get(0)));
-    settings
-        .files()
-        .ifPresent(sets -> sets.forEach(set -> addPathsOfFileSetPrograms(set, files)));
+    settings.files().ifPresent(sets -> sets.forEach(set -> addPathsOfFileSetPrograms(set, files)));
     LogConfig cluster = settings.node().log();
     cluster.tls().ifPresent(tls -> files.put("cluster.tls.certificate", tls.certificate()));
     cluster.tls().ifPresent(tls -> files.put("cluster.tls.key", tls.key()));
@@ -162,10 +160,15 @@ final class FilePermissionMonitor implements StatusPart {
     return files;
   }
 
-  private static void addPathsOfFileSetPrograms(FileSet set, Map<String, Object> pathsBySettingName) {
+  private static void addPathsOfFileSetPrograms(
+      FileSet set, Map<String, Object> pathsBySettingName) {
     String name = "files.sets." + set.name();
-    set.check().stream().limit(1).forEach(program -> pathsBySettingName.put(name + ".check", program));
-    set.reload().stream().limit(1).forEach(program -> pathsBySettingName.put(name + ".reload", program));
+    set.check().stream()
+        .limit(1)
+        .forEach(program -> pathsBySettingName.put(name + ".check", program));
+    set.reload().stream()
+        .limit(1)
+        .forEach(program -> pathsBySettingName.put(name + ".reload", program));
   }
 
   private void addLoadBalancerAndKeepalivedFiles(Map<String, Object> pathsBySettingName) {
@@ -183,7 +186,8 @@ final class FilePermissionMonitor implements StatusPart {
    * the file's directory, because any user who can write to the directory could create the file
    * first.
    */
-  private static void addFileAndDirectory(Map<String, Object> pathsBySettingName, String settingName, Path file) {
+  private static void addFileAndDirectory(
+      Map<String, Object> pathsBySettingName, String settingName, Path file) {
     pathsBySettingName.put(settingName, file);
     pathsBySettingName.put("the directory of " + settingName, file.resolveSibling(""));
   }

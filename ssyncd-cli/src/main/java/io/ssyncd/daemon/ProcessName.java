@@ -55,12 +55,13 @@ public final class ProcessName {
    * they do when a program starts. The child exits when this process exits.
    *
    * @param kernelRelease the kernel version, such as 5.10.0-28-amd64
-   * @param executableSymlink the symbolic link to re-create and execute; its file name becomes the child's
-   *     process name
+   * @param executableSymlink the symbolic link to re-create and execute; its file name becomes the
+   *     child's process name
    * @return the child, or null if none is needed or its start failed, which is logged. The caller
    *     must keep the reference, or else the child exits.
    */
-  static @Nullable Process startChildNamedSsyncdIfKernelIsOld(String kernelRelease, Path executableSymlink) {
+  static @Nullable Process startChildNamedSsyncdIfKernelIsOld(
+      String kernelRelease, Path executableSymlink) {
     Matcher release = RELEASE.matcher(kernelRelease);
     if (!release.lookingAt()
         || kernelNotifiesOfProcessRenames(release.group(1), release.group(2))) {

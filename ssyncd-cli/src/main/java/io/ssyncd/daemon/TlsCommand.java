@@ -167,7 +167,11 @@ final class TlsCommand implements Callable<Integer> {
   }
 
   private static void issueCertificates(
-      CommandLine commandLine, Authority authority, Set<String> members, int validityDays, Path directory)
+      CommandLine commandLine,
+      Authority authority,
+      Set<String> members,
+      int validityDays,
+      Path directory)
       throws IOException {
     int number = 0;
     for (String member : members) {
@@ -218,7 +222,8 @@ final class TlsCommand implements Callable<Integer> {
     return new LinkedHashSet<>(names);
   }
 
-  private static void printSetupInstructions(PrintWriter out, Path certificateDirectory, Set<String> memberNames) {
+  private static void printSetupInstructions(
+      PrintWriter out, Path certificateDirectory, Set<String> memberNames) {
     out.println("Created in " + certificateDirectory.toAbsolutePath() + ":");
     out.println("  " + Authority.CERTIFICATE + "   copy to every member");
     out.println(

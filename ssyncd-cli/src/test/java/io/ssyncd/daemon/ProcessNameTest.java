@@ -34,7 +34,8 @@ class ProcessNameTest {
    */
   @Test
   @EnabledOnOs(OS.LINUX)
-  void startsChildNamedSsyncdForKeepalivedOnlyOnOldKernels(@TempDir Path directory) throws Exception {
+  void startsChildNamedSsyncdForKeepalivedOnlyOnOldKernels(@TempDir Path directory)
+      throws Exception {
     for (String recent : List.of("5.15.0-91-generic", "6.1.0-18-amd64", "10.0")) {
       assertThat(
               ProcessName.startChildNamedSsyncdIfKernelIsOld(recent, directory.resolve("ssyncd")))

@@ -21,8 +21,8 @@ public interface Datasets extends AutoCloseable {
    * snapshot. This member must be the leader.
    *
    * @param set the dataset's name
-   * @param restartIfAlreadyStarted whether to start over if the dataset is already replicated; the other members then
-   *     keep their old replicas as separate copies for the operator
+   * @param restartIfAlreadyStarted whether to start over if the dataset is already replicated; the
+   *     other members then keep their old replicas as separate copies for the operator
    */
   Generation startReplication(String set, boolean restartIfAlreadyStarted) throws IOException;
 

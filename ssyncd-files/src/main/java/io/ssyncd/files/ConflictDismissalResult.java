@@ -9,4 +9,5 @@ import org.jspecify.annotations.Nullable;
  * @param conflictCopyCount the number of conflict copies that the member reported
  * @param error why the dismissal could not be confirmed, or null on success
  */
-public record ConflictDismissalResult(String member, int conflictCopyCount, @Nullable String error) {}
+public record ConflictDismissalResult(
+    String member, int conflictCopyCount, @Nullable String error) {}

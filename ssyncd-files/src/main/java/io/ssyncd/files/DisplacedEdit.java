@@ -6,14 +6,20 @@ package io.ssyncd.files;
  * copy.
  *
  * @param path the edited path, relative to the file set's directory
- * @param conflictCopyPath the path of the conflict copy, relative to that directory; empty if there is no copy
+ * @param conflictCopyPath the path of the conflict copy, relative to that directory; empty if there
+ *     is no copy
  * @param previousVersion the version that the directory held before, or 0 for none
  * @param overwritingVersion the version that overwrote the edit
  * @param undoneOwnerAndMode the owner and mode that the user had set, formatted by {@link
  *     UndoneChanges#describeOwnerAndMode}; empty if there is a copy
  */
 public record DisplacedEdit(
-    String path, String conflictCopyPath, Cause cause, long previousVersion, long overwritingVersion, String undoneOwnerAndMode) {
+    String path,
+    String conflictCopyPath,
+    Cause cause,
+    long previousVersion,
+    long overwritingVersion,
+    String undoneOwnerAndMode) {
   /** Creates the record for an edit that has a conflict copy. */
   public DisplacedEdit(String path, String copy, Cause cause, long base, long version) {
     this(path, copy, cause, base, version, "");

@@ -29,11 +29,20 @@ public final class EditHistory {
    * Adds the current content of each locally edited file to that file's history. Discards the
    * history of files that equal the installed version, {@code installedEntries}.
    */
-  public void recordDirectoryState(Map<String, TreeEntry> installedEntries, Map<String, TreeEntry> localEntries) {
-    deleted.removeIf(path -> !installedEntries.containsKey(path) || installedEntries.get(path).equals(localEntries.get(path)));
-    installedEntries.keySet().stream().filter(path -> !localEntries.containsKey(path)).forEach(deleted::add);
-    historyByPath.keySet().removeIf(path -> !localEntries.containsKey(path) && !installedEntries.containsKey(path));
-    historyByPath.forEach((path, seen) -> trimHistoryThroughInstalledContent(installedEntries, path, seen));
+  public void recordDirectoryState(
+      Map<String, TreeEntry> installedEntries, Map<String, TreeEntry> localEntries) {
+    deleted.removeIf(
+        path ->
+            !installedEntries.containsKey(path)
+                || installedEntries.get(path).equals(localEntries.get(path)));
+    installedEntries.keySet().stream()
+        .filter(path -> !localEntries.containsKey(path))
+        .forEach(deleted::add);
+    historyByPath
+        .keySet()
+        .removeIf(path -> !localEntries.containsKey(path) && !installedEntries.containsKey(path));
+    historyByPath.forEach(
+        (path, seen) -> trimHistoryThroughInstalledContent(installedEntries, path, seen));
     for (TreeEntry entry : localEntries.values()) {
       if (ThreeWayMerge.hasSameContent(entry, installedEntries.get(entry.path()))) {
         historyByPath.remove(entry.path());

@@ -8,7 +8,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param set the set's configuration on this host
  * @param current the live version, or null if there is none
- * @param versionBeingRolledOut the version that is being staged, checked or reloaded, or null if there is none
+ * @param versionBeingRolledOut the version that is being staged, checked or reloaded, or null if
+ *     there is none
  * @param members the status of each member, ordered by name
  */
 public record FileSetStatus(

@@ -37,12 +37,17 @@ public interface FileSets extends AutoCloseable {
    * @param note a comment to store with the version
    * @param dryRun whether to only stage and check the version on all members, and then drop it. The
    *     dry run succeeded if the result's {@link FileSetVersion#why} is null
-   * @param allowMassDeletion whether to publish even if more than half of the previous files are missing
+   * @param allowMassDeletion whether to publish even if more than half of the previous files are
+   *     missing
    * @return a future that completes when the version has been rolled out successfully, dropped or
    *     rolled back; the version's state tells which
    */
   CompletableFuture<FileSetVersion> publish(
-      String set, Optional<Path> sourceDirectory, String note, boolean dryRun, boolean allowMassDeletion);
+      String set,
+      Optional<Path> sourceDirectory,
+      String note,
+      boolean dryRun,
+      boolean allowMassDeletion);
 
   /** Publishes an earlier version again. Version 0 selects the version before the current one. */
   CompletableFuture<FileSetVersion> republishEarlierVersion(String set, long version);

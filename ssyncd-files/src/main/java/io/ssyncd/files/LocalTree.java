@@ -100,7 +100,8 @@ public interface LocalTree extends AutoCloseable {
    *
    * @param sourceDirectory an absolute path
    */
-  Manifest prepareForPublishing(Path sourceDirectory, Manifest previousVersion, boolean allowMassDeletion)
+  Manifest prepareForPublishing(
+      Path sourceDirectory, Manifest previousVersion, boolean allowMassDeletion)
       throws IOException, RefusedException;
 
   /**
@@ -148,8 +149,8 @@ public interface LocalTree extends AutoCloseable {
    *
    * @param manifestBeforeChanges the version on which {@code rolledBack} was based
    */
-  void saveRolledBackChangesAsConflictCopies(long version, Manifest rolledBack, Manifest manifestBeforeChanges)
-      throws IOException;
+  void saveRolledBackChangesAsConflictCopies(
+      long version, Manifest rolledBack, Manifest manifestBeforeChanges) throws IOException;
 
   /**
    * Installs a staged version in the directory that the service uses, and keeps the local edits

@@ -29,7 +29,9 @@ public final class UndoneChanges {
    * @return each affected path, with a description of its state in {@code afterLocalEdits}
    */
   public static SortedMap<String, String> findRevertedChanges(
-      Map<String, TreeEntry> beforeLocalEdits, Map<String, TreeEntry> afterLocalEdits, Map<String, TreeEntry> afterInstall) {
+      Map<String, TreeEntry> beforeLocalEdits,
+      Map<String, TreeEntry> afterLocalEdits,
+      Map<String, TreeEntry> afterInstall) {
     SortedMap<String, String> undone = new TreeMap<>();
     for (TreeEntry now : afterInstall.values()) {
       TreeEntry before = beforeLocalEdits.get(now.path());

@@ -63,7 +63,8 @@ public final class SavedTableReader {
     header = new SavedTable(cluster, member, index, epoch, savedAtMs, http, recent, digest, others);
   }
 
-  private void readCountsOfKindsBesidesHttpAndRecent(Map<Kind, Long> countsByKind) throws IOException {
+  private void readCountsOfKindsBesidesHttpAndRecent(Map<Kind, Long> countsByKind)
+      throws IOException {
     int count = from.readU8("number of record kinds besides http and recent");
     for (int i = 0; i < count; i++) {
       int code = from.readU8("kind");

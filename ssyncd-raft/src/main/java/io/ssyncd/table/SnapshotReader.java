@@ -74,8 +74,8 @@ final class SnapshotReader {
     if (readFlag("whether a member is currently replicating its local session changes")) {
       state.ingester = interner.name(from.readName("ingester"));
     }
-    readFeeds("started feeds", state.startedFeeds);
-    readFeeds("stopped feeds", state.stoppedFeeds);
+    readFarmsAndKindsInto("started feeds", state.startedFeeds);
+    readFarmsAndKindsInto("stopped feeds", state.stoppedFeeds);
     readRequestDeduplicationTable();
     readDigestCheckpoints();
     if (version > 1) {
@@ -140,7 +140,8 @@ final class SnapshotReader {
     return flag == 1;
   }
 
-  private void readFeeds(String description, Collection<Feed> feeds) throws IOException {
+  private void readFarmsAndKindsInto(String description, Collection<Feed> feeds)
+      throws IOException {
     int count = from.readCount("number of " + description);
     for (int i = 0; i < count; i++) {
       Kind kind = Kind.ofCode(from.readU8(description));

@@ -47,7 +47,8 @@ public interface TableView {
    * Such a record must not be replicated until its client uses it again.
    *
    * <p>A record is stale if its key is not in the replicated state and it has not been used since
-   * its last deletion ({@link #droppedAtMs}) or the last clear or purge ({@link #clearedOrPurgedAtMs}).
+   * its last deletion ({@link #droppedAtMs}) or the last clear or purge ({@link
+   * #clearedOrPurgedAtMs}).
    *
    * <p>Do not use this check for a session event that Pound has just sent. Pound rounds its times
    * down to whole seconds, so a new session could appear stale.

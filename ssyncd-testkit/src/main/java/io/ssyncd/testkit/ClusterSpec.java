@@ -78,8 +78,8 @@ public final class ClusterSpec {
   /**
    * Adds a Pound farm to every member's configuration.
    *
-   * @param farmSpec see {@link Farm#ofSpec}; for example, {@code 2x300} is one service with 2 backends
-   *     and a TTL of 300 s
+   * @param farmSpec see {@link Farm#ofSpec}; for example, {@code 2x300} is one service with 2
+   *     backends and a TTL of 300 s
    */
   public ClusterSpec addFarm(String name, String farmSpec) {
     try {

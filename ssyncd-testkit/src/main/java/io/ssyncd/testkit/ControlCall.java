@@ -41,7 +41,8 @@ public final class ControlCall {
    * @param result the command's result; an empty object after an error
    * @param error the error message, or null on success
    */
-  public record Reply(int exitCode, List<JsonNode> items, JsonNode result, @Nullable String error) {}
+  public record Reply(
+      int exitCode, List<JsonNode> items, JsonNode result, @Nullable String error) {}
 
   /** Returns a request that contains only the command name. The caller adds the arguments. */
   public static ObjectNode newRequest(String commandName) {

@@ -234,7 +234,9 @@ public final class DaemonCluster implements AutoCloseable {
 
   /** Waits until all running members have the same applied index, record counts and digest. */
   public JsonNode awaitConvergence() {
-    return await("equal counts and digests at one index", () -> firstStatusIfAllMembersHaveSameState(statuses()));
+    return await(
+        "equal counts and digests at one index",
+        () -> firstStatusIfAllMembersHaveSameState(statuses()));
   }
 
   /**

@@ -156,7 +156,8 @@ public final class DataHost implements AutoCloseable {
               "unshare", "-m", "sh", "-c", HOLDER.formatted(mountScript), "data-host");
       builder
           .command()
-          .addAll(List.of(dir.resolve("disk").toString(), mount.toString(), Long.toString(sizeBytes)));
+          .addAll(
+              List.of(dir.resolve("disk").toString(), mount.toString(), Long.toString(sizeBytes)));
       builder.environment().put("PATH", PATH);
       Process holder = builder.redirectError(log.toFile()).start();
       if (holder.inputReader(StandardCharsets.UTF_8).readLine() == null) {

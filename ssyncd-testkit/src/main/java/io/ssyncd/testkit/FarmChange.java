@@ -119,7 +119,8 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
       List<Service> services = createServicePerSessionType(1);
       addTestCase("nothing-changed", services, all -> all, PoundsToRestart.UNTOUCHED);
       addTestCase("touched", services, all -> all, PoundsToRestart.NOBODY);
-      addTestCase("changed-not-restarted", services, this::prependNewService, PoundsToRestart.NOBODY);
+      addTestCase(
+          "changed-not-restarted", services, this::prependNewService, PoundsToRestart.NOBODY);
       addTestCase("service-first", services, this::prependNewService, PoundsToRestart.STANDBYS);
       addTestCase(
           "services-swapped", services, TestCaseBuilder::reversedCopy, PoundsToRestart.STANDBYS);
@@ -201,8 +202,12 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
     }
 
     private Service createService(
-        String name, SimulatorSessionType type, int backendPortOffset, int backendAddressIncrement) {
-      return createService(name, type, backendPortOffset, FIRST_BACKEND_HOST, backendAddressIncrement);
+        String name,
+        SimulatorSessionType type,
+        int backendPortOffset,
+        int backendAddressIncrement) {
+      return createService(
+          name, type, backendPortOffset, FIRST_BACKEND_HOST, backendAddressIncrement);
     }
 
     private Service createService(
@@ -214,7 +219,8 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
       List<Backend> backends = new ArrayList<>();
       for (int b = 0; b < BACKENDS; b++) {
         backends.add(
-            createBackend(lastOctetOfFirstBackend + b * backendAddressIncrement, backendPortOffset + b));
+            createBackend(
+                lastOctetOfFirstBackend + b * backendAddressIncrement, backendPortOffset + b));
       }
       String id = type.needsId() ? "client" : "";
       return new Service(name, type, id, TTL_SECONDS, backends, null, "/" + name + "/");

@@ -99,7 +99,8 @@ final class MovableClock {
             ExternalCommand.run(
                 List.of("env", "gcc", "-O2", "-shared", "-fPIC", "-o", "" + library, "" + source));
         return new PreloadLibrary(
-            library, compiled.exitCode() == 0 ? Optional.empty() : Optional.of(compiled.stderr().strip()));
+            library,
+            compiled.exitCode() == 0 ? Optional.empty() : Optional.of(compiled.stderr().strip()));
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }

@@ -169,7 +169,9 @@ public final class PoundSimulatorProcess implements PoundProcess {
     return runCommand("digest");
   }
 
-  /** Simulates requests with {@code sessionCount} different session keys, spread over the services. */
+  /**
+   * Simulates requests with {@code sessionCount} different session keys, spread over the services.
+   */
   public void generateTraffic(int sessionCount, String keyPrefix) throws IOException {
     runCommand("traffic " + sessionCount + " " + keyPrefix);
   }

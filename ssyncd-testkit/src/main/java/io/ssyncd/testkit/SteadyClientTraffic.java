@@ -39,7 +39,8 @@ public final class SteadyClientTraffic {
       if (member.pound(farm).isAlive()) {
         membersWithTraffic.add(member.name());
         rounds.merge(member.name(), 1, Integer::sum);
-        sendRateCommand(member, perSecond, LONGER_THAN_ANY_TEST_SECONDS, currentSessionKeyPrefix(member));
+        sendRateCommand(
+            member, perSecond, LONGER_THAN_ANY_TEST_SECONDS, currentSessionKeyPrefix(member));
       }
     }
   }

@@ -55,7 +55,8 @@ public final class SyncClient implements Closeable {
    * Sends the bytes and waits briefly for the peer to react. Returns false if the peer closed the
    * connection.
    */
-  public boolean sendAndCheckConnectionStaysOpen(byte[] bytes, Duration timeout) throws IOException {
+  public boolean sendAndCheckConnectionStaysOpen(byte[] bytes, Duration timeout)
+      throws IOException {
     try {
       send(bytes);
     } catch (IOException e) {
@@ -108,14 +109,16 @@ public final class SyncClient implements Closeable {
   /**
    * Reads until the expected frames have arrived and the connection is idle.
    *
-   * @param expectedFrameCount the number of frames to wait for; the result has fewer after a timeout, and
-   *     more if more arrive
+   * @param expectedFrameCount the number of frames to wait for; the result has fewer after a
+   *     timeout, and more if more arrive
    */
   public List<SyncFrame> readFrames(int expectedFrameCount, Duration timeout, Duration idleTime)
       throws IOException {
     long end = System.nanoTime() + timeout.toNanos();
     byte[] all = readUntilQuiet(idleTime);
-    while (countCompleteFrames(all) < expectedFrameCount && !closedByPeer && System.nanoTime() < end) {
+    while (countCompleteFrames(all) < expectedFrameCount
+        && !closedByPeer
+        && System.nanoTime() < end) {
       all = SyncFrame.concat(all, readUntilQuiet(idleTime));
     }
     return SyncFrame.parse(all);
@@ -143,8 +146,8 @@ public final class SyncClient implements Closeable {
   /**
    * Requests a dump of the farm's sessions and waits for at least the expected number of frames.
    */
-  public List<SyncFrame> requestDump(String farm, int expectedFrameCount, Duration timeout, Duration idleTime)
-      throws IOException {
+  public List<SyncFrame> requestDump(
+      String farm, int expectedFrameCount, Duration timeout, Duration idleTime) throws IOException {
     send(SyncFrame.syncRequest(farm));
     return readFrames(expectedFrameCount, timeout, idleTime);
   }

@@ -39,7 +39,8 @@ class SimulatorProcessTest {
   }
 
   @Test
-  void simulatorExecutesValidCommandsAndRejectsInvalidOnes(@TempDir Path directory) throws IOException {
+  void simulatorExecutesValidCommandsAndRejectsInvalidOnes(@TempDir Path directory)
+      throws IOException {
     try (PoundSimulatorProcess pound =
         PoundSimulatorProcess.start(directory, Fixture.farm(), "--clock", "1900000000")) {
       pound.addSession(0, 3, encodeSessionKey("a"), 1);

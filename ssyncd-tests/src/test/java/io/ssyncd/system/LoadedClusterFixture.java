@@ -58,7 +58,10 @@ public abstract class LoadedClusterFixture {
         "a client of the next leader acknowledged",
         () ->
             followers.stream()
-                .map(one -> acknowledged.nanoTimeOfFirstKeyWithPrefix(clients.currentSessionKeyPrefix(one)))
+                .map(
+                    one ->
+                        acknowledged.nanoTimeOfFirstKeyWithPrefix(
+                            clients.currentSessionKeyPrefix(one)))
                 .filter(OptionalLong::isPresent)
                 .map(OptionalLong::getAsLong)
                 .findFirst());

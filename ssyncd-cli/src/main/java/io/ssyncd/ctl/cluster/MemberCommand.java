@@ -23,7 +23,8 @@ public final class MemberCommand extends BaseCommand {
 
   private static int sendMembershipChange(
       CliContext context, ObjectNode request, String successMessage) throws ControlException {
-    DaemonResponse response = context.sendRequestAndShowProgress(request, "changing the membership");
+    DaemonResponse response =
+        context.sendRequestAndShowProgress(request, "changing the membership");
     if (context.isJson()) {
       context.printVersionedJson(response.result());
     } else {

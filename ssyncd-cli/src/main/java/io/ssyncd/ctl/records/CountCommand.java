@@ -53,8 +53,7 @@ public final class CountCommand extends BaseCommand {
         context.isJson()
             ? new ItemPrinter.Json(context)
             : LegacyItemPrinter.forCountCommand(context);
-    ItemPrinter printer =
-        EmptyResultNotice.withNoticeOnEmptyListing(context, kind, name, plain);
+    ItemPrinter printer = EmptyResultNotice.withNoticeOnEmptyListing(context, kind, name, plain);
     DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
     return response.exitCode();

@@ -71,7 +71,9 @@ public final class FindCommand extends BaseCommand {
       out.append(WordWrapper.wrap("  ", "    ", RecordText.describeValue(match)));
       out.append(
           WordWrapper.wrap(
-              "  ", "    ", formatBackendAssignmentHistory(match, searchResponse.searchedLogRange())));
+              "  ",
+              "    ",
+              formatBackendAssignmentHistory(match, searchResponse.searchedLogRange())));
     }
     if (searchResponse.hasMoreMatches()) {
       out.append("\nMore records match. Narrow the search with --kind or --scope.\n");

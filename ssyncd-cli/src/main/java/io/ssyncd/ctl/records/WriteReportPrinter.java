@@ -152,7 +152,9 @@ final class WriteReportPrinter {
         lines.add(
             (expired ? "  skipped, " : "  refused, ") + reason.getKey() + ": " + reason.getValue());
       }
-      scope.refusedOrMismatchedRecordExamples().forEach(e -> lines.add("  " + TerminalEscaper.escape(e)));
+      scope
+          .refusedOrMismatchedRecordExamples()
+          .forEach(e -> lines.add("  " + TerminalEscaper.escape(e)));
       appendPlannedChanges(scope, lines);
       scope.notes().forEach(n -> lines.add("  note: " + TerminalEscaper.escape(n)));
     }

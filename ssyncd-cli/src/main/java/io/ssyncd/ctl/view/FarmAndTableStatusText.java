@@ -135,7 +135,8 @@ public final class FarmAndTableStatusText {
    * than for a single farm, table or map.
    */
   static boolean representsAllTablesOrMaps(ScopeView source) {
-    return source.scope().equals(Feed.ALL_TABLES) && !source.recordKind().equals(RecordKindArgument.HTTP);
+    return source.scope().equals(Feed.ALL_TABLES)
+        && !source.recordKind().equals(RecordKindArgument.HTTP);
   }
 
   /**

@@ -25,7 +25,8 @@ public record ReplicationRates(
     double recordChangesPerSecond,
     Map<String, Double> eventsPerSecondByFarmOrTable) {
   public static ReplicationRates computeFromSamples(TopResponse before, TopResponse after) {
-    Duration interval = Duration.between(Instant.parse(before.sampledAt()), Instant.parse(after.sampledAt()));
+    Duration interval =
+        Duration.between(Instant.parse(before.sampledAt()), Instant.parse(after.sampledAt()));
     double seconds = Math.max(1e-3, interval.toNanos() / 1e9);
     Map<String, Long> earlier = new HashMap<>();
     before
@@ -41,7 +42,8 @@ public record ReplicationRates(
     return new ReplicationRates(
         interval,
         increasePerSecond(before.appliedIndex(), after.appliedIndex(), seconds),
-        increasePerSecond(before.recordChangesSinceDaemonStart(), after.recordChangesSinceDaemonStart(), seconds),
+        increasePerSecond(
+            before.recordChangesSinceDaemonStart(), after.recordChangesSinceDaemonStart(), seconds),
         events);
   }
 

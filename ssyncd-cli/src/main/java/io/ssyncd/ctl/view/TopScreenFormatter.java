@@ -40,8 +40,8 @@ public final class TopScreenFormatter {
   /**
    * Formats one screen of {@code ssyncdctl top}.
    *
-   * @param availableLineCount the number of lines available; the tables have a minimum size, so the output may
-   *     be longer if fewer than 20 lines are available
+   * @param availableLineCount the number of lines available; the tables have a minimum size, so the
+   *     output may be longer if fewer than 20 lines are available
    */
   public static String format(TopResponse top, ReplicationRates rates, int availableLineCount) {
     TopScreenFormatter text = new TopScreenFormatter(top, rates);
@@ -55,7 +55,9 @@ public final class TopScreenFormatter {
     int feedRows = Math.min(feeds.size(), Math.max(half, left - backends - 4));
     text.appendFarmAndTableList(feeds, feedRows);
     text.appendBackendTable(
-        Math.max(MIN_ROWS, availableLineCount - text.usedLineCount() - (int) failovers.lines().count() - 4));
+        Math.max(
+            MIN_ROWS,
+            availableLineCount - text.usedLineCount() - (int) failovers.lines().count() - 4));
     text.out.append(failovers);
     return text.out.toString();
   }

@@ -128,13 +128,19 @@ final class AddressCheck {
     return Objects.requireNonNull(resolved.get(member));
   }
 
-  private static String formatAddressWithHostName(MemberAddress memberAddress, HostLookup.Result dnsResult) {
+  private static String formatAddressWithHostName(
+      MemberAddress memberAddress, HostLookup.Result dnsResult) {
     boolean ipv6Literal = memberAddress.host().contains(":");
     return dnsResult
         .address()
         .map(InetAddress::getHostAddress)
         .filter(ip -> !ipv6Literal && !ip.equals(memberAddress.host()))
-        .map(ip -> new MemberAddress(ip, memberAddress.port()).text() + " (" + memberAddress.host() + ")")
+        .map(
+            ip ->
+                new MemberAddress(ip, memberAddress.port()).text()
+                    + " ("
+                    + memberAddress.host()
+                    + ")")
         .orElse(memberAddress.text());
   }
 

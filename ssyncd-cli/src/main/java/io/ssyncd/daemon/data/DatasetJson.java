@@ -18,7 +18,9 @@ final class DatasetJson {
   }
 
   static ObjectNode snapshotResultDocument(String datasetName, Generation snapshot) {
-    return newJsonWithFormatVersion().put("set", datasetName).put("generation", snapshot.name().toString());
+    return newJsonWithFormatVersion()
+        .put("set", datasetName)
+        .put("generation", snapshot.name().toString());
   }
 
   static ObjectNode dropResultDocument(String name, boolean dryRun, List<String> droppedNames) {

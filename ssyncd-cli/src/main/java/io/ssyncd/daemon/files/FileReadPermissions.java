@@ -40,8 +40,7 @@ final class FileReadPermissions {
         // the directory's x bits left into the positions of the read (r) bits, so that the result
         // can be ANDed with a file's mode.
         int searchBits = (entry.mode() << 2) & (GROUP | OTHERS);
-        readBitsByDirectory.put(
-            entry.path(), maskOfWhoCanEnterParentDirectory(entry) & searchBits);
+        readBitsByDirectory.put(entry.path(), maskOfWhoCanEnterParentDirectory(entry) & searchBits);
       }
     }
   }

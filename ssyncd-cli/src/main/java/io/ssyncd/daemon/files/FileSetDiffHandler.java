@@ -105,8 +105,11 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
    * Returns the version number or member name to compare the local files with. The default is the
    * current version's number, or an empty string if no version has been published.
    */
-  private static String chooseDiffBaseline(String requestedMemberOrVersion, @Nullable FileSetVersion current) {
-    return !requestedMemberOrVersion.isEmpty() || current == null ? requestedMemberOrVersion : Long.toString(current.number());
+  private static String chooseDiffBaseline(
+      String requestedMemberOrVersion, @Nullable FileSetVersion current) {
+    return !requestedMemberOrVersion.isEmpty() || current == null
+        ? requestedMemberOrVersion
+        : Long.toString(current.number());
   }
 
   private Manifest readManifest(String fileSetName, String memberOrVersion, ControlResponse reply)

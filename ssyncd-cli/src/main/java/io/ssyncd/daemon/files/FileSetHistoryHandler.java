@@ -54,7 +54,9 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
       String fileSetName, String path, List<FileSetVersion> allVersions, ControlResponse reply)
       throws IOException, InterruptedException, RefusedException, LogUnavailableException {
     List<FileSetVersion> versions =
-        allVersions.stream().filter(version -> version.state() != FileSetVersion.State.DROPPED).toList();
+        allVersions.stream()
+            .filter(version -> version.state() != FileSetVersion.State.DROPPED)
+            .toList();
     Map<Long, Optional<TreeEntry>> entries = new HashMap<>();
     entries.put(0L, Optional.empty());
     for (FileSetVersion version : versions) {

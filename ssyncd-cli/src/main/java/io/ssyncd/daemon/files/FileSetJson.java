@@ -68,7 +68,9 @@ final class FileSetJson {
       node.put("number", current == null ? null : current.number());
       node.put("at", current == null ? null : formatTime(current.atMs()));
       node.put("author", current == null ? null : current.author());
-      node.put("coming", set.versionBeingRolledOut() == null ? null : stateName(set.versionBeingRolledOut()));
+      node.put(
+          "coming",
+          set.versionBeingRolledOut() == null ? null : stateName(set.versionBeingRolledOut()));
       node.put("members", set.members().size());
       ArrayNode differingMembers = node.putArray("apart");
       set.members().stream()

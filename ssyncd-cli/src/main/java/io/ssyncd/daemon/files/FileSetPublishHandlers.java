@@ -133,7 +133,8 @@ final class FileSetPublishHandlers {
         throw new IllegalArgumentException(
             "the version must be a number that ssyncdctl files history lists");
       }
-      awaitPublicationAndReply(sets, set, sets.republishEarlierVersion(name, version), /* dryRun= */ false, reply);
+      awaitPublicationAndReply(
+          sets, set, sets.republishEarlierVersion(name, version), /* dryRun= */ false, reply);
     }
   }
 

@@ -79,7 +79,8 @@ public final class LegacyCommandTranslator {
       case START_HTTP -> {
         CapturedReply reply =
             dispatchAndCaptureReply(newRequestForRecordKind("start", "http", name), item -> {});
-        response.add(reply.wasReplicationStoppedBeforeCommand() ? "starting http sync service\n" : "");
+        response.add(
+            reply.wasReplicationStoppedBeforeCommand() ? "starting http sync service\n" : "");
         response.add(reply.isSuccess() ? "http farm added" : "error adding http farm listener");
       }
       case STOP_HTTP -> {

@@ -19,9 +19,11 @@ final class RecordKindSpecificMetrics {
    * Adds the metrics that Pound, xt_recent and nftables each define for themselves to the
    * Prometheus scrape, sorted by name.
    */
-  static void addAllToScrape(List<NodeStatus.FeedStatus> farmAndTableStatuses, MetricsBuilder builder) {
+  static void addAllToScrape(
+      List<NodeStatus.FeedStatus> farmAndTableStatuses, MetricsBuilder builder) {
     SortedMap<String, Figure> byName = new TreeMap<>();
-    farmAndTableStatuses.forEach(feed -> feed.figures().forEach(each -> byName.put(each.name(), each)));
+    farmAndTableStatuses.forEach(
+        feed -> feed.figures().forEach(each -> byName.put(each.name(), each)));
     byName.values().forEach(metric -> addMetricToScrape(metric, farmAndTableStatuses, builder));
   }
 

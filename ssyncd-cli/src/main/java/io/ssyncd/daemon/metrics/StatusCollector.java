@@ -40,7 +40,10 @@ final class StatusCollector implements MultiCollector {
         "ssyncd_state_since_timestamp_seconds",
         "Unix time at which this member entered the state that ssyncd_state reports.",
         now.stateSince().toEpochMilli() / 1e3);
-    all.gauge("ssyncd_leader", "1 if this member is the leader.", oneIfEqualElseZero(now.role(), "leader"));
+    all.gauge(
+        "ssyncd_leader",
+        "1 if this member is the leader.",
+        oneIfEqualElseZero(now.role(), "leader"));
     all.gauge(
         "ssyncd_quorum",
         "1 if a quorum is reachable and log entries are being committed.",
@@ -128,7 +131,9 @@ final class StatusCollector implements MultiCollector {
           valueOrNaN(vipStatus.track()));
     }
     builder.gauge(
-        "ssyncd_vip_here", "1 if this host holds the VIP.", oneIfEqualElseZero(vipStatus.vip(), "here"));
+        "ssyncd_vip_here",
+        "1 if this host holds the VIP.",
+        oneIfEqualElseZero(vipStatus.vip(), "here"));
     builder.counter(
         "ssyncd_vip_moves",
         "Times that this host gained or lost the VIP.",

@@ -198,8 +198,8 @@ public final class BackgroundLauncher {
    * Prints the file that holds the startup output of a daemon that has exited. Deletes the file if
    * it was printed completely.
    *
-   * @param fileExistedBeforeLaunch true if the file existed before this launch; it is then kept, because it
-   *     may belong to another daemon
+   * @param fileExistedBeforeLaunch true if the file existed before this launch; it is then kept,
+   *     because it may belong to another daemon
    */
   void printAndDeleteStartupOutput(Path startupOutput, boolean fileExistedBeforeLaunch) {
     if (printStartupOutput(startupOutput) && !fileExistedBeforeLaunch) {

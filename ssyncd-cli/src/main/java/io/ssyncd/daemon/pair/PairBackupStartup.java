@@ -67,7 +67,8 @@ final class PairBackupStartup {
           TerminalEscaper.escape(String.valueOf(e.getMessage())));
     }
     node.savedOptions().withMembers(members).write(node.options().dataDir());
-    return Optional.of(node.settingsForJoiningCluster(identity.cluster(), identity.member(), members));
+    return Optional.of(
+        node.settingsForJoiningCluster(identity.cluster(), identity.member(), members));
   }
 
   private String rejoinInstructions(Identity identity, Introduced response) {
@@ -121,7 +122,8 @@ final class PairBackupStartup {
       if (response.code() == Introduced.Code.MEMBER) {
         node.savedOptions().withMembers(response.members()).write(node.options().dataDir());
         return Optional.of(
-            node.settingsForJoiningCluster(response.cluster(), response.name(), response.members()));
+            node.settingsForJoiningCluster(
+                response.cluster(), response.name(), response.members()));
       }
       recordJoinFailure(response.text());
     } catch (IOException e) {

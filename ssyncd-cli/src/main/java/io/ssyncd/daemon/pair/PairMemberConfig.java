@@ -232,7 +232,8 @@ record PairMemberConfig(
   }
 
   /** Returns the settings for joining or rejoining an existing cluster. */
-  Settings settingsForJoiningCluster(String cluster, String name, SortedMap<String, MemberAddress> members)
+  Settings settingsForJoiningCluster(
+      String cluster, String name, SortedMap<String, MemberAddress> members)
       throws PairStartupException {
     return buildSettings(cluster, name, members, /* forceNewCluster= */ false);
   }

@@ -44,7 +44,12 @@ public final class ReloadableKeys {
    * @param path the key as written in the documentation, with placeholders such as {@code NAME}
    */
   static boolean isReloadable(String path) {
-    return Stream.of(HOOKS, CONTROL, METRICS, reloadableReplicationKeysRegex(), reloadableFileSetKeysRegex("NAME"))
+    return Stream.of(
+            HOOKS,
+            CONTROL,
+            METRICS,
+            reloadableReplicationKeysRegex(),
+            reloadableFileSetKeysRegex("NAME"))
         .anyMatch(path::matches);
   }
 }

@@ -54,9 +54,7 @@ class FileReadPermissionsTest {
     FileReadPermissions readers =
         new FileReadPermissions(dir.resolve("none"), new Manifest(List.of(file)));
     assertThat(readers.maskOfWhoCanReadFile(file)).isZero();
-    assertThat(
-            new FileReadPermissions(dir, Manifest.EMPTY)
-                .maskOfWhoCanReadFile(file("d/f", 0644)))
+    assertThat(new FileReadPermissions(dir, Manifest.EMPTY).maskOfWhoCanReadFile(file("d/f", 0644)))
         .isZero();
   }
 }

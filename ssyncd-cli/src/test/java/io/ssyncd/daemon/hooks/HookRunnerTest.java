@@ -63,7 +63,9 @@ class HookRunnerTest {
   }
 
   private long count(String event, String result) {
-    return hooks.runCountsByEventAndResult().getOrDefault(new HookRunner.HookEventAndResult(event, result), 0L);
+    return hooks
+        .runCountsByEventAndResult()
+        .getOrDefault(new HookRunner.HookEventAndResult(event, result), 0L);
   }
 
   private void awaitCount(String event, String result, long count) {

@@ -56,8 +56,8 @@ final class DatasetClusterAccess {
    * Returns a dataset's replicated metadata as of the last applied Raft log entry, or null if its
    * replication has not been started.
    */
-  @Nullable DatasetCatalogue catalogue(String set) {
-    return table.get(set);
+  @Nullable DatasetCatalogue snapshotCatalogueOf(String datasetName) {
+    return table.get(datasetName);
   }
 
   DatasetCatalogue requireCatalogue(String set) throws DatasetException {

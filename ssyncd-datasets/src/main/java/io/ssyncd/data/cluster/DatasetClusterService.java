@@ -156,7 +156,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   @Override
   public long lag(String memberName) {
     return requireRunningSupervisor().view.datasetNames().stream()
-        .flatMap(set -> requireRunningSupervisor().catalogue(set).stream())
+        .flatMap(set -> requireRunningSupervisor().snapshotCatalogueOf(set).stream())
         .mapToLong(
             now ->
                 now.generations().stream()

@@ -79,7 +79,7 @@ final class DatasetLeader {
   CompletableFuture<Void> beginTerm(long epoch, WriteOrder.Fence fence) {
     LeadershipTerm term = new LeadershipTerm(epoch, fence, new CompletableFuture<>());
     latestTerm = term;
-    if (cluster.catalogue(name) == null) {
+    if (cluster.snapshotCatalogueOf(name) == null) {
       term.ready().complete(null);
     }
     return term.ready();
@@ -104,9 +104,10 @@ final class DatasetLeader {
    * @param scheduleCycle schedules the periodic replication. It is called as soon as the start is
    *     committed to the Raft log, so that replication continues even if this method fails later.
    */
-  Generation startReplication(boolean restartIfAlreadyStarted, Runnable scheduleCycle) throws IOException {
+  Generation startReplication(boolean restartIfAlreadyStarted, Runnable scheduleCycle)
+      throws IOException {
     cluster.awaitReadBarrier();
-    DatasetCatalogue before = cluster.catalogue(name);
+    DatasetCatalogue before = cluster.snapshotCatalogueOf(name);
     if (before != null && !restartIfAlreadyStarted) {
       throw DatasetException.refused(
           "dataset "

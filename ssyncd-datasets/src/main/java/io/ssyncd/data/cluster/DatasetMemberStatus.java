@@ -27,11 +27,16 @@ record DatasetMemberStatus(int port, SortedMap<String, LocalCopyState> stateByDa
    *
    * @param live whether the dataset is writable on the member
    * @param failing whether the member's last replication cycle failed
-   * @param failingWithoutSnapshot whether that cycle failed and the member has no complete snapshot on disk
-   * @param hasUnreplicatedParts whether the dataset is writable on the member and has nested subvolumes or
-   *     mounts that are not replicated
+   * @param failingWithoutSnapshot whether that cycle failed and the member has no complete snapshot
+   *     on disk
+   * @param hasUnreplicatedParts whether the dataset is writable on the member and has nested
+   *     subvolumes or mounts that are not replicated
    */
-  record LocalCopyState(boolean live, boolean failing, boolean failingWithoutSnapshot, boolean hasUnreplicatedParts) {}
+  record LocalCopyState(
+      boolean live,
+      boolean failing,
+      boolean failingWithoutSnapshot,
+      boolean hasUnreplicatedParts) {}
 
   Bytes encode() {
     return Bytes.of(
@@ -41,8 +46,10 @@ record DatasetMemberStatus(int port, SortedMap<String, LocalCopyState> stateByDa
               out.writeByte(stateByDatasetName.size());
               for (Map.Entry<String, LocalCopyState> set : stateByDatasetName.entrySet()) {
                 out.writeUTF(set.getKey());
-                out.writeByte(set.getValue().hasUnreplicatedParts() ? 2 : set.getValue().live() ? 1 : 0);
-                out.writeByte(set.getValue().failingWithoutSnapshot() ? 2 : set.getValue().failing() ? 1 : 0);
+                out.writeByte(
+                    set.getValue().hasUnreplicatedParts() ? 2 : set.getValue().live() ? 1 : 0);
+                out.writeByte(
+                    set.getValue().failingWithoutSnapshot() ? 2 : set.getValue().failing() ? 1 : 0);
               }
             }));
   }
@@ -56,7 +63,8 @@ record DatasetMemberStatus(int port, SortedMap<String, LocalCopyState> stateByDa
         String set = in.readUTF();
         int live = in.readUnsignedByte();
         int trouble = in.readUnsignedByte();
-        status.stateByDatasetName.put(set, new LocalCopyState(live > 0, trouble > 0, trouble == 2, live == 2));
+        status.stateByDatasetName.put(
+            set, new LocalCopyState(live > 0, trouble > 0, trouble == 2, live == 2));
       }
       return Optional.of(status);
     } catch (IOException e) {

@@ -38,7 +38,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
 
   /** Returns whether the dataset is writable on the current leader. */
   boolean isLiveOnLeader(String set) {
-    DatasetCatalogue catalogue = cluster.catalogue(set);
+    DatasetCatalogue catalogue = cluster.snapshotCatalogueOf(set);
     return catalogue != null
         && catalogue.epoch() == cluster.epoch()
         && cluster.isReachable(catalogue.liveMember())
@@ -59,7 +59,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
   }
 
   DatasetStatus status(String set) {
-    Optional<DatasetCatalogue> catalogue = Optional.ofNullable(cluster.catalogue(set));
+    Optional<DatasetCatalogue> catalogue = Optional.ofNullable(cluster.snapshotCatalogueOf(set));
     Optional<DatasetWorker> worker = Optional.ofNullable(workers.get(set));
     return new DatasetStatus(
         set,
@@ -138,7 +138,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
                 WarningField.MEMBER.withValue(member.name())));
       }
     }
-    DatasetCatalogue catalogue = cluster.catalogue(set);
+    DatasetCatalogue catalogue = cluster.snapshotCatalogueOf(set);
     if (catalogue == null) {
       all.add(
           WarningCatalogue.DATA_NOT_STARTED.createWarning(
@@ -226,7 +226,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
                   + ": these nested subvolumes or mounts are not replicated: "
                   + formatTruncatedNameList(localDiskStatus.unreplicatedPaths())));
     }
-    DatasetCatalogue catalogue = cluster.catalogue(set);
+    DatasetCatalogue catalogue = cluster.snapshotCatalogueOf(set);
     if (catalogue != null && !catalogue.liveMember().equals(cluster.self)) {
       if (!localDiskStatus.strayPaths().isEmpty()) {
         all.add(
@@ -274,7 +274,9 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
   private Optional<DatasetMemberStatus.LocalCopyState> datasetStateOn(String member, String set) {
     return member.equals(cluster.self)
         ? Optional.ofNullable(workers.get(set)).map(DatasetWorker::localCopyState)
-        : cluster.lastReportedStatus(member).map(memberStatus -> memberStatus.stateByDatasetName().get(set));
+        : cluster
+            .lastReportedStatus(member)
+            .map(memberStatus -> memberStatus.stateByDatasetName().get(set));
   }
 
   private static Duration elapsedSince(long timestampMs) {

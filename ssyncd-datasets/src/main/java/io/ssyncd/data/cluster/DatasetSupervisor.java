@@ -115,7 +115,7 @@ final class DatasetSupervisor {
    * leader's list of snapshots also wakes the worker.
    */
   private void wakeWorkerIfEpochOrSnapshotsChanged(String name, DatasetWorker worker, long epoch) {
-    DatasetCatalogue now = cluster.catalogue(name);
+    DatasetCatalogue now = cluster.snapshotCatalogueOf(name);
     if (now != null) {
       List<Object> observedState =
           now.liveMember().equals(cluster.self)
@@ -219,7 +219,9 @@ final class DatasetSupervisor {
       Generation last = cluster.requireCatalogue(set).newest();
       if (!BlockingWaits.pollUntil(
           () ->
-              catalogue(set).filter(now -> !last.isAfter(now.newestCompleteGenerationOn(successor))).isPresent(),
+              snapshotCatalogueOf(set)
+                  .filter(now -> !last.isAfter(now.newestCompleteGenerationOn(successor)))
+                  .isPresent(),
           HANDOVER_TIMEOUT.minusNanos(System.nanoTime() - began))) {
         throw new IOException(
             successor
@@ -235,7 +237,7 @@ final class DatasetSupervisor {
   void awaitDatasetsLiveOn(String successor) throws IOException {
     Predicate<String> live =
         set ->
-            catalogue(set)
+            snapshotCatalogueOf(set)
                 .map(now -> now.liveMember().equals(successor) && view.isLiveOnLeader(set))
                 .orElse(true);
     if (!BlockingWaits.pollUntil(
@@ -248,8 +250,8 @@ final class DatasetSupervisor {
     }
   }
 
-  Optional<DatasetCatalogue> catalogue(String set) {
-    return Optional.ofNullable(cluster.catalogue(set));
+  Optional<DatasetCatalogue> snapshotCatalogueOf(String datasetName) {
+    return Optional.ofNullable(cluster.snapshotCatalogueOf(datasetName));
   }
 
   /**

@@ -91,7 +91,9 @@ final class DatasetTakeover {
     local.takeLiveDatasetOffline(catalogue);
     local.rollBackToLastSnapshotSharedWithLeader(catalogue);
     newestLocal =
-        wasWritableOnThisMember ? local.findLastGenerationTakenAsLeader(catalogue) : findNewestLocalGeneration();
+        wasWritableOnThisMember
+            ? local.findLastGenerationTakenAsLeader(catalogue)
+            : findNewestLocalGeneration();
     if (newestLocal == null) {
       // This member has no replica and needs a slow full transfer. Run that transfer before asking
       // the previous leader to take the dataset offline, to keep the outage short.

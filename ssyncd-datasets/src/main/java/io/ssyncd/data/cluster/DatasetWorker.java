@@ -137,7 +137,7 @@ final class DatasetWorker {
    * newer leader has asked this member to hand the dataset over yet.
    */
   boolean isAwaitingHandoverRequest() {
-    DatasetCatalogue catalogue = cluster.catalogue(name);
+    DatasetCatalogue catalogue = cluster.snapshotCatalogueOf(name);
     return catalogue != null
         && catalogue.liveMember().equals(cluster.self)
         && state.releasedToEpoch <= catalogue.epoch();
@@ -169,7 +169,9 @@ final class DatasetWorker {
    * SnapshotOfferProvider#offerNewerGeneration}.
    */
   Future<Optional<OfferedGeneration>> submitOfferRequest(
-      String member, @Nullable Generation requesterNewest, @Nullable Generation generationToResume) {
+      String member,
+      @Nullable Generation requesterNewest,
+      @Nullable Generation generationToResume) {
     return submit(() -> offers.offerNewerGeneration(member, requesterNewest, generationToResume));
   }
 
@@ -259,7 +261,7 @@ final class DatasetWorker {
   }
 
   private Duration snapshotOrPullOnce() throws IOException {
-    if (cluster.catalogue(name) == null) {
+    if (cluster.snapshotCatalogueOf(name) == null) {
       local.disk.checkHostRequirements();
       return IDLE_INTERVAL;
     }

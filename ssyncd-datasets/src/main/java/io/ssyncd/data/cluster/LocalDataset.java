@@ -122,7 +122,8 @@ final class LocalDataset {
    * Returns the last snapshot that this member took as the leader, even if the snapshot was never
    * recorded in the Raft log.
    */
-  @Nullable Generation findLastGenerationTakenAsLeader(DatasetCatalogue catalogue) throws IOException {
+  @Nullable Generation findLastGenerationTakenAsLeader(DatasetCatalogue catalogue)
+      throws IOException {
     return findUncommittedGeneration(catalogue, disk.snapshots())
         .orElse(findNewestCompleteGeneration(catalogue));
   }
@@ -169,18 +170,22 @@ final class LocalDataset {
    * Returns whether a local snapshot is part of the history of the leader's dataset. Both ID and
    * name must match, because btrfs snapshots with different contents can share an ID.
    */
-  private static boolean isAncestorOfLiveDataset(DatasetSnapshot localSnapshot, DatasetCatalogue catalogue) {
+  private static boolean isAncestorOfLiveDataset(
+      DatasetSnapshot localSnapshot, DatasetCatalogue catalogue) {
     return catalogue
         .snapshotsInLiveDatasetHistory()
         .map(Generation::snapshot)
-        .anyMatch(each -> each.name().equals(localSnapshot.name()) && each.id().equals(localSnapshot.id()));
+        .anyMatch(
+            each ->
+                each.name().equals(localSnapshot.name()) && each.id().equals(localSnapshot.id()));
   }
 
   /**
    * Prepares to turn a complete local snapshot into the writable dataset. Returns the ZFS GUID or
    * btrfs UUID that the writable dataset will have.
    */
-  String prepareToMakeSnapshotWritable(Generation generation, DatasetCatalogue catalogue) throws IOException {
+  String prepareToMakeSnapshotWritable(Generation generation, DatasetCatalogue catalogue)
+      throws IOException {
     rollBackToSnapshot(disk.snapshots(), Optional.of(generation.snapshot()), catalogue);
     return disk.prepareToPromoteReplica(generation.name(), catalogue.epoch());
   }
@@ -270,7 +275,9 @@ final class LocalDataset {
 
   private static List<GenerationName> generationsBefore(
       Generation newestComplete, List<DatasetSnapshot> localSnapshots) {
-    return localSnapshots.subList(0, Math.max(0, localSnapshots.indexOf(newestComplete.snapshot()))).stream()
+    return localSnapshots
+        .subList(0, Math.max(0, localSnapshots.indexOf(newestComplete.snapshot())))
+        .stream()
         .map(DatasetSnapshot::name)
         .toList();
   }

@@ -275,7 +275,8 @@ final class BtrfsDriver implements DatasetDriver {
   @Override
   public void rollBackReplica(@Nullable GenerationName to, long epoch) throws IOException {
     List<GenerationName> all = snapshots().stream().map(DatasetSnapshot::name).toList();
-    moveSnapshotsToPreservedCopy(all.subList(to == null ? 0 : all.indexOf(to) + 1, all.size()), epoch);
+    moveSnapshotsToPreservedCopy(
+        all.subList(to == null ? 0 : all.indexOf(to) + 1, all.size()), epoch);
   }
 
   @Override
@@ -499,7 +500,8 @@ final class BtrfsDriver implements DatasetDriver {
     return content != null && content.length == 0;
   }
 
-  private void moveSnapshotsToPreservedCopy(List<GenerationName> names, long epoch) throws IOException {
+  private void moveSnapshotsToPreservedCopy(List<GenerationName> names, long epoch)
+      throws IOException {
     preservedCopies.preserveSnapshots(
         names.stream().map(name -> Map.entry(name, snapshotPath(name))).toList(), epoch);
   }

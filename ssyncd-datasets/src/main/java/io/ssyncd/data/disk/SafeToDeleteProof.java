@@ -60,10 +60,11 @@ final class SafeToDeleteProof {
   /**
    * Returns a proof that data may be deleted because it equals a snapshot which stays on this disk.
    *
-   * @param differsFromSnapshot whether the data differed from that snapshot after the last possible write; true
-   *     makes the proof invalid
+   * @param differsFromSnapshot whether the data differed from that snapshot after the last possible
+   *     write; true makes the proof invalid
    */
-  static SafeToDeleteProof forDataEqualToSnapshot(String dataDescription, boolean differsFromSnapshot) {
+  static SafeToDeleteProof forDataEqualToSnapshot(
+      String dataDescription, boolean differsFromSnapshot) {
     return new SafeToDeleteProof(dataDescription, List.of())
         .invalidatedBy(differsFromSnapshot, "it has changed since its last snapshot");
   }

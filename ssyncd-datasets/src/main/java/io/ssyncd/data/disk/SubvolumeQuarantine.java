@@ -61,7 +61,8 @@ final class SubvolumeQuarantine {
    * deletes nothing, not even subvolumes whose quarantine is over, because deletion would slow down
    * a leadership transfer. {@link #deleteOrPreserveQuarantinedSubvolumes} deletes them later.
    *
-   * @param lastSnapshotTransactionId the btrfs transaction of the subvolume's last snapshot; 0 if unknown
+   * @param lastSnapshotTransactionId the btrfs transaction of the subvolume's last snapshot; 0 if
+   *     unknown
    * @param nfsExportTableFile the export table of the kernel's NFS server
    */
   void startQuarantine(

@@ -98,8 +98,8 @@ final class ZfsCleanup {
   }
 
   /**
-   * Returns the reasons why a dataset may have data that its last ssyncd snapshot lacks. Such data
-   * can also be in the ZFS intent log or in later snapshots of other tools.
+   * Returns the reasons why a dataset may contain data that its last ssyncd snapshot lacks. The
+   * check includes writes in the ZFS intent log and in later snapshots of other tools.
    */
   List<String> findUnsnapshottedChanges(ZfsDatasetInfo part) throws IOException {
     List<SnapshotOrBookmark> managedSnapshots = part.managedSnapshots();

@@ -94,10 +94,12 @@ final class ZfsMountPointInspector {
     for (MountPoint point : findUnmountedTopLevelMountPoints()) {
       if (!Files.exists(toPathAccessibleToThisProcess(point.path()), NOFOLLOW_LINKS)) {
         Path existing = point.path();
-        while (!Files.exists(toPathAccessibleToThisProcess(existing), NOFOLLOW_LINKS) && existing.getParent() != null) {
+        while (!Files.exists(toPathAccessibleToThisProcess(existing), NOFOLLOW_LINKS)
+            && existing.getParent() != null) {
           existing = existing.getParent();
         }
-        if (!Files.isDirectory(toPathAccessibleToThisProcess(existing)) || !Files.isWritable(toPathAccessibleToThisProcess(existing))) {
+        if (!Files.isDirectory(toPathAccessibleToThisProcess(existing))
+            || !Files.isWritable(toPathAccessibleToThisProcess(existing))) {
           obstacles.add(
               point.path() + " cannot be created, because " + existing + " is not writable");
         }

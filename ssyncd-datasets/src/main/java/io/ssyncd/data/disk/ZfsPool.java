@@ -178,7 +178,9 @@ final class ZfsPool {
             .flatMap(part -> part.snapshots().stream())
             .map(each -> each.name().substring(each.name().indexOf('@') + 1))
             .filter(copyNames::isPreservedCopyName);
-    return Stream.concat(listReplicaAndPreservedCopyNames().stream(), snapshots).distinct().toList();
+    return Stream.concat(listReplicaAndPreservedCopyNames().stream(), snapshots)
+        .distinct()
+        .toList();
   }
 
   /** Returns the dataset tree of the replica, or of the live dataset if there is no replica. */

@@ -96,7 +96,8 @@ final class ZfsPreservedCopies {
         // the directory yet.
         taken) {
       if (pool.copyNames.isPreservedCopyName(name)
-          && findDirectoryHoldingPreservedFiles(name).equals(Optional.of(hiddenSiblingPath(path, name)))
+          && findDirectoryHoldingPreservedFiles(name)
+              .equals(Optional.of(hiddenSiblingPath(path, name)))
           && !exists(hiddenSiblingPath(path, name))) {
         copyName = name;
       }

@@ -103,8 +103,8 @@ final class ZfsReplicaRestructurer {
    *
    * @param targetPaths maps each dataset's current name to its path in the replica
    */
-  void renameReceivedDatasetsToFinalPaths(GenerationName name, Map<String, String> targetPaths, long epoch)
-      throws IOException {
+  void renameReceivedDatasetsToFinalPaths(
+      GenerationName name, Map<String, String> targetPaths, long epoch) throws IOException {
     for (Map.Entry<String, String> part : targetPaths.entrySet()) {
       zfs.run(
           "set",
@@ -202,7 +202,8 @@ final class ZfsReplicaRestructurer {
    * child is only renamed here, and snapshot pruning destroys it later. A child with local changes
    * is kept for the operator instead.
    */
-  private void moveDeletedChildOutOfReplica(ZfsDatasetInfo deletedChild, long epoch) throws IOException {
+  private void moveDeletedChildOutOfReplica(ZfsDatasetInfo deletedChild, long epoch)
+      throws IOException {
     for (ZfsDatasetInfo part : pool.listTree(deletedChild.name())) {
       List<String> changes = deletion.findUnsnapshottedChanges(part);
       if (!changes.isEmpty()) {
@@ -219,7 +220,8 @@ final class ZfsReplicaRestructurer {
         deletedChild.name(),
         pool.copies
             + "/"
-            + pool.copyNames.newCopyNameForRemovedChildDataset(epoch, pool.listReplicaAndPreservedCopyNames()));
+            + pool.copyNames.newCopyNameForRemovedChildDataset(
+                epoch, pool.listReplicaAndPreservedCopyNames()));
   }
 
   private void moveReceivedDatasetsIntoReplica(GenerationName name) throws IOException {

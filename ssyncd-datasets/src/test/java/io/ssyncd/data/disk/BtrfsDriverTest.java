@@ -100,7 +100,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverDoesNotBackUpEmptyDirectoryAtDatasetPath() throws IOException {
+  void failoverKeepsNoCopyOfEmptyDirectoryAtDatasetPath() throws IOException {
     Files.createDirectory(b.file(""));
 
     b.goLive(1);
@@ -285,7 +285,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverBacksUpDirectoryAtDatasetPathIntoAnotherSubvolume() throws IOException {
+  void failoverCopiesExistingDirectoryIntoAnotherSubvolume() throws IOException {
     b.sh("btrfs subvolume create own$1; mkdir -p $1/deep; echo default > $1/deep/index.html");
     Path copies = Path.of(b.set.liveLocation()).resolveSibling("own" + b.set.name());
     b.useCopies(copies);
@@ -307,7 +307,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void deletingBackupOfSymlinkDoesNotDeleteLinkTarget() throws IOException {
+  void deletingPreservedCopyOfSymlinkKeepsLinkTarget() throws IOException {
     b.sh("mkdir $1-target; echo kept > $1-target/text; ln -s \"$PWD/$1-target\" $1");
     b.goLive(1);
 

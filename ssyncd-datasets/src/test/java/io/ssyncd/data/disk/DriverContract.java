@@ -175,7 +175,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void failoverBacksUpUnrelatedDatasetFoundAtConfiguredPath() throws IOException {
+  void failoverPreservesUnrelatedDatasetFoundAtConfiguredPath() throws IOException {
     b.create();
     b.write("text", "a stranger's");
 

@@ -221,7 +221,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void fullCopyKeepsLocalZfsPropertiesAndLimitsBackupsOfOldReplicas() throws IOException {
+  void fullTransferKeepsZfsPropertiesAndLimitsNumberOfOldReplicas() throws IOException {
     b.zfs("set", "my:backup=two words", replicaNameOnB());
     for (int number = 2; number <= 3; number++) {
       a.snapshot(number);
@@ -264,7 +264,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverBacksUpLocalFilesFoundAtMountPoint() throws IOException {
+  void failoverPreservesLocalFilesFoundAtMountPoint() throws IOException {
     Files.createDirectories(b.file("empty"));
     assertThat(b.driver.diskStatus().strayPaths()).isEmpty();
     b.write("only-here", "of b");
@@ -336,7 +336,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void deletingBackupOfLocalFilesDoesNotFollowSymlinks() throws IOException {
+  void deletingPreservedLocalFilesDoesNotFollowSymlinks() throws IOException {
     b.sh("mkdir -p $1/a/b $1-target; touch $1/a/b/file; echo kept > $1-target/text");
     b.sh("ln -s ../../$1-target $1/a/link");
     b.goLive(1);
@@ -348,7 +348,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void dryRunOfDeletingBackupListsItsDatasetsAndSnapshots() throws IOException {
+  void dryRunListsDatasetsAndSnapshotsThatWouldBeDeleted() throws IOException {
     createAndReplicateChildren("p");
     b.zfs("snapshot", replicaNameOnB() + "/p@mine");
     b.driver.rollBackReplica(null, EPOCH);

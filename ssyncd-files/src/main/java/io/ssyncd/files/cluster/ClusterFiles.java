@@ -83,7 +83,9 @@ public final class ClusterFiles extends FileSetOperatorCommands implements Clust
 
   @Override
   public void start(ClusterLink link) {
-    contents.blobs().setThrottlingCondition(new RecordActivityDetector(link.table(), System::nanoTime));
+    contents
+        .blobs()
+        .setThrottlingCondition(new RecordActivityDetector(link.table(), System::nanoTime));
     LocalFileSets now = new LocalFileSets(treeFactory, directory, table, contents, link, timings);
     configured.forEach(now::add);
     FileSetCoordinator leader = new FileSetCoordinator(now, loop);

@@ -16,8 +16,8 @@ import java.util.List;
  * text[n]}, where the n texts are the lines of {@code newestCopyDescriptions}.
  *
  * @param count the number of copies
- * @param newestCopyDescriptions one line for each of the newest copies, with the edited file, the reason why it was
- *     overwritten, and the copy's path
+ * @param newestCopyDescriptions one line for each of the newest copies, with the edited file, the
+ *     reason why it was overwritten, and the copy's path
  */
 record ConflictCopyReport(int count, List<String> newestCopyDescriptions) {
   static final ConflictCopyReport NONE = new ConflictCopyReport(0, List.of());

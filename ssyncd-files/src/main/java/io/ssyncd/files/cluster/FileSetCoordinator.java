@@ -163,7 +163,10 @@ final class FileSetCoordinator {
                             context.timings(),
                             sets.peerStates()::stateOf,
                             (member, version) -> askMemberToReloadService(member, name, version)))
-                .nextStep(versions, sets.peerStates().membersThatRolloutMustWaitFor(name, set), System.nanoTime());
+                .nextStep(
+                    versions,
+                    sets.peerStates().membersThatRolloutMustWaitFor(name, set),
+                    System.nanoTime());
     if (step != null) {
       log.info("{}", step);
       proposing.add(name);

@@ -31,7 +31,8 @@ import org.jspecify.annotations.Nullable;
  * @param fullScanManifestHash the hash of the manifest from the last full scan, which other members
  *     can fetch
  * @param lastScanMs the time of that scan by the member's clock; 0 for never
- * @param preparationProgress the progress of the newest version that the member had to stage and check
+ * @param preparationProgress the progress of the newest version that the member had to stage and
+ *     check
  * @param reloadProgress the progress of the newest version that the member's service had to reload
  * @param settingsDigest the member's settings for the file set
  * @param problem why the member differs from the cluster; empty if there is no problem

@@ -91,7 +91,10 @@ abstract class FileSetOperatorCommands implements FileSets {
     }
     boolean holds = reported.matchesVersion() && reported.liveVersion() == currentVersion;
     boolean equal =
-        holds && reported.reloadProgress().hasVersionAndState(currentVersion, FileSetStepProgress.State.READY);
+        holds
+            && reported
+                .reloadProgress()
+                .hasVersionAndState(currentVersion, FileSetStepProgress.State.READY);
     String text = reported.problem();
     if (!equal && text.isEmpty()) {
       text =

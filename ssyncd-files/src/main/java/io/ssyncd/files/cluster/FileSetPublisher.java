@@ -84,8 +84,8 @@ final class FileSetPublisher {
   }
 
   /**
-   * Publishes the live directory, or the directory {@code sourceDirectory}, as a new version, and completes
-   * {@code done} with the outcome. See {@link io.ssyncd.files.FileSets#publish}.
+   * Publishes the live directory, or the directory {@code sourceDirectory}, as a new version, and
+   * completes {@code done} with the outcome. See {@link io.ssyncd.files.FileSets#publish}.
    */
   void publish(
       Optional<Path> sourceDirectory,
@@ -134,7 +134,9 @@ final class FileSetPublisher {
       if (current != null
           && currentManifest != null
           && !options.dryRun()
-          && currentManifest.digestIgnoringTimes().equals(contents.load(manifest).digestIgnoringTimes())
+          && currentManifest
+              .digestIgnoringTimes()
+              .equals(contents.load(manifest).digestIgnoringTimes())
           && (source == ProposalSource.LIVE_DIRECTORY
               || currentManifest
                   .digestIgnoringTimes()

@@ -104,7 +104,9 @@ final class FileSetReadiness {
           : Readiness.notReady(
               "version " + currentVersion + " cannot be applied; see ssyncdctl files status");
     }
-    if (state.reloadProgress().hasVersionAndState(currentVersion, FileSetStepProgress.State.REFUSED)) {
+    if (state
+        .reloadProgress()
+        .hasVersionAndState(currentVersion, FileSetStepProgress.State.REFUSED)) {
       return Readiness.notReady("the service failed to reload version " + currentVersion);
     }
     if (worker.localEditPublisher().refusalReason() == RefusedException.RefusalReason.SHRUNK) {

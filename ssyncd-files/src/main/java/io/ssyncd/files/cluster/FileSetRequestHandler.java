@@ -106,7 +106,9 @@ final class FileSetRequestHandler {
         .noneMatch(to -> to.name().equals(requestingMember))) {
       throw new IOException(requestingMember + " is not a member of file set " + set.name());
     }
-    if (!context.contents().areBlobsPartOfFileSet(set.name(), request.manifest(), request.hashes())) {
+    if (!context
+        .contents()
+        .areBlobsPartOfFileSet(set.name(), request.manifest(), request.hashes())) {
       throw new IOException(
           "no version of file set "
               + set.name()

@@ -78,7 +78,8 @@ final class FileSetRolloutPlanner {
     List<String> waiting = new ArrayList<>();
     for (ClusterLink.Member member : awaitedMembers) {
       FileSetMemberState state = states.apply(member, set);
-      FileSetStepProgress progress = state == null ? FileSetStepProgress.NONE : state.preparationProgress();
+      FileSetStepProgress progress =
+          state == null ? FileSetStepProgress.NONE : state.preparationProgress();
       if (progress.hasVersionAndState(staged.number(), FileSetStepProgress.State.REFUSED)) {
         return createStateChangeEntry(
             staged, State.DROPPED, member.name() + ": " + progress.reason());
@@ -124,7 +125,8 @@ final class FileSetRolloutPlanner {
     int done = 0;
     for (ClusterLink.Member member : reloadOrder) {
       FileSetMemberState state = states.apply(member, set);
-      FileSetStepProgress progress = state == null ? FileSetStepProgress.NONE : state.reloadProgress();
+      FileSetStepProgress progress =
+          state == null ? FileSetStepProgress.NONE : state.reloadProgress();
       if (progress.hasVersionAndState(live.number(), FileSetStepProgress.State.REFUSED)) {
         return createStateChangeEntry(live, State.BACK, member.name() + ": " + progress.reason());
       }

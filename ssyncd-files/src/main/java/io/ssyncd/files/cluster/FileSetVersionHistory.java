@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  * rollout state, so a duplicate log entry has no effect.
  *
  * @param all the retained versions, oldest first
- * @param retentionLimit the retention limit; it applies separately to successfully rolled-out versions and to
- *     all other versions
+ * @param retentionLimit the retention limit; it applies separately to successfully rolled-out
+ *     versions and to all other versions
  * @param newestIsDryRun whether the newest version is only checked and never installed
  */
 record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boolean newestIsDryRun) {
@@ -108,7 +108,8 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
   }
 
   /**
-   * Returns the history after applying a log entry that {@link #predictOutcomeOfApplying} has accepted.
+   * Returns the history after applying a log entry that {@link #predictOutcomeOfApplying} has
+   * accepted.
    *
    * @param index the entry's log index, which becomes the number of a new version
    * @param atMs the time at which the entry was proposed
@@ -159,6 +160,8 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
           all.stream().filter(each -> (each.state() == State.PROVEN) == proven).toList();
       retained.removeAll(some.subList(0, Math.max(0, some.size() - retentionLimit)));
     }
-    return retained.size() == all.size() ? this : new FileSetVersionHistory(retained, retentionLimit, newestIsDryRun);
+    return retained.size() == all.size()
+        ? this
+        : new FileSetVersionHistory(retained, retentionLimit, newestIsDryRun);
   }
 }

@@ -183,7 +183,8 @@ final class FileSetVersionInstaller {
 
   private boolean hasPendingWorkForVersion(FileSetVersion wanted) {
     return wanted.state() == State.STAGED
-        ? !preparationProgress().hasVersionAndState(wanted.number(), FileSetStepProgress.State.READY)
+        ? !preparationProgress()
+            .hasVersionAndState(wanted.number(), FileSetStepProgress.State.READY)
         : wanted.number() != tree.liveVersion() || reloadState.isReloadDue(wanted);
   }
 

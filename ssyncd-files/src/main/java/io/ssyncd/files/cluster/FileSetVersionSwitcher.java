@@ -101,9 +101,7 @@ final class FileSetVersionSwitcher {
     // from its history. It is also unreliable if the directory has no installed version, because
     // the directory may then be on a different disk than before.
     boolean inDoubt =
-        base == 0
-            ? own != null
-            : ownVersions.mayOwnVersionHaveBeenPrunedFromHistory(versions, base);
+        base == 0 ? own != null : ownVersions.isProposalMissingFromPrunedHistory(versions, base);
     if (base == 0) {
       own = null;
     }
@@ -125,7 +123,8 @@ final class FileSetVersionSwitcher {
     boolean duplicate =
         next.state() != State.PROVEN
             && !madeFromLiveDirectory
-            && wasIncomingChangeAlsoMadeLocally(base, manifest, DuplicateEdits::isIncomingChangeAlreadyMadeLocally);
+            && wasIncomingChangeAlsoMadeLocally(
+                base, manifest, DuplicateEdits::isIncomingChangeAlreadyMadeLocally);
     if (duplicate && !preserveBase) {
       // The new version contains a change that a user has also made locally. If the version is
       // rolled back, the user's edit must be backed up. Save the version's number before changing
@@ -213,7 +212,8 @@ final class FileSetVersionSwitcher {
    * the comparison fails, because a false positive only causes an unnecessary backup.
    */
   private boolean wasIncomingChangeAlsoMadeLocally(
-      long baseVersion, Manifest next, DuplicateEdits.DuplicateEditDetector detector) throws IOException {
+      long baseVersion, Manifest next, DuplicateEdits.DuplicateEditDetector detector)
+      throws IOException {
     Hash baseManifestHash = baseVersion == 0 ? null : manifestHashOf(baseVersion);
     if (baseManifestHash == null) {
       return baseVersion != 0;

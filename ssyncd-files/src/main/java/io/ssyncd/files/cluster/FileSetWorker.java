@@ -391,7 +391,11 @@ final class FileSetWorker implements AutoCloseable {
     if (digest != null && manifestHash != null) {
       try {
         matchesLiveVersion =
-            context.blobFetcher().fetchManifest(name, manifestHash, "").digestIgnoringTimes().equals(digest);
+            context
+                .blobFetcher()
+                .fetchManifest(name, manifestHash, "")
+                .digestIgnoringTimes()
+                .equals(digest);
         compared = true;
       } catch (IOException e) {
         log.debug(

@@ -70,12 +70,12 @@ final class LocalEditPublisher {
         && !directoryDigest.equals(refusedDigest)
         && System.nanoTime() - retryAtNanos >= 0) {
       publishInProgress = true;
-      // Forget which directory contents were last refused, because this attempt replaces the
-      // warning about that refusal. Otherwise, if a user restored the refused contents, they would
-      // be neither published nor reported in a warning.
+      // This attempt replaces the warning about the last refused edit. If the operator returns to
+      // that edit, it must be tried again, so that the warning reappears.
       refusedDigest = null;
       CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
-      var unused = done.whenComplete((version, error) -> onPublishFinished(directoryDigest, version, error));
+      var unused =
+          done.whenComplete((version, error) -> onPublishFinished(directoryDigest, version, error));
       publishing.publishEditsFromLastScan(done);
     }
   }

@@ -87,7 +87,7 @@ final class OwnVersionTracker {
    * Returns whether a version that this member proposed on top of {@code baseVersion} may have been
    * pruned from the cluster's history.
    */
-  boolean mayOwnVersionHaveBeenPrunedFromHistory(FileSetVersionHistory versions, long baseVersion) {
+  boolean isProposalMissingFromPrunedHistory(FileSetVersionHistory versions, long baseVersion) {
     return baseVersion != 0
         && versions.find(baseVersion) == null
         && stateFile.proposals().stream()

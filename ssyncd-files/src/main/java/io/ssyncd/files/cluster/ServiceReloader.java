@@ -113,7 +113,10 @@ final class ServiceReloader {
       if (earlierAttemptFailed
           || current.state() != State.PROVEN
           || Thread.currentThread().isInterrupted()
-          || contents.load(current.manifest()).digestIgnoringTimes().equals(liveDirectoryDigestOrNull())) {
+          || contents
+              .load(current.manifest())
+              .digestIgnoringTimes()
+              .equals(liveDirectoryDigestOrNull())) {
         throw e;
       }
       moveEditsToConflictCopiesAndReload(current, Cause.RELOAD_FAILED, e);

@@ -70,7 +70,8 @@ final class VersionInstaller {
     preparation.prepare(
         version,
         next ->
-            rollbackCopy.verifyAndRepair(installedManifestHash(), hash -> !next.contentHashes().contains(hash)));
+            rollbackCopy.verifyAndRepair(
+                installedManifestHash(), hash -> !next.contentHashes().contains(hash)));
   }
 
   /** Discards the staged version unless it has the given number. 0 discards any version. */

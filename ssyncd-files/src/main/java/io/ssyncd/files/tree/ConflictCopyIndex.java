@@ -61,7 +61,9 @@ final class ConflictCopyIndex {
   }
 
   private static String deduplicationKey(DisplacedEdit record) {
-    return record.hasCopy() ? record.conflictCopyPath() : record.path() + '\0' + record.undoneOwnerAndMode();
+    return record.hasCopy()
+        ? record.conflictCopyPath()
+        : record.path() + '\0' + record.undoneOwnerAndMode();
   }
 
   /** Removes records durably. The list is unchanged if the write fails. */

@@ -190,7 +190,8 @@ public final class DiskFileSetTree implements LocalTree {
   @Override
   public Manifest prepareForPublishing(Manifest before, boolean force)
       throws IOException, RefusedException {
-    PublishableTree collected = storeScannedFilesAndRunChecks(capturePublishableTree(), before, force);
+    PublishableTree collected =
+        storeScannedFilesAndRunChecks(capturePublishableTree(), before, force);
     omitted = collected.pathsLeftUnpublished();
     return collected.manifest();
   }
@@ -444,7 +445,8 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public boolean deleteConflictCopiesMatchingVersion(long version, Manifest proven) throws IOException {
+  public boolean deleteConflictCopiesMatchingVersion(long version, Manifest proven)
+      throws IOException {
     // Delete nothing while the installation of a version is unfinished, because a conflict copy may
     // then still be a hard link to the live file.
     return !markers.isVersionInstallInProgress()

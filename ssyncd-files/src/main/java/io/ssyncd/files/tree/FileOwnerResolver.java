@@ -62,8 +62,8 @@ final class FileOwnerResolver {
     }
   }
 
-  private static void requireResolvedOwnerHasExpectedName(String expectedName, UserPrincipal resolved)
-      throws RefusedException {
+  private static void requireResolvedOwnerHasExpectedName(
+      String expectedName, UserPrincipal resolved) throws RefusedException {
     if (!expectedName.equals(resolved.getName())) {
       throw new RefusedException(
           RefusalReason.OWNER,

@@ -186,7 +186,10 @@ final class FileSetScanner {
   }
 
   private void scanEntryOrRecordError(
-      SecureDirectoryStream<Path> parentDirectory, Path file, String path, FileSetScanResult scanResult)
+      SecureDirectoryStream<Path> parentDirectory,
+      Path file,
+      String path,
+      FileSetScanResult scanResult)
       throws IOException {
     try {
       TreeRules.checkPath(path);
@@ -200,7 +203,10 @@ final class FileSetScanner {
   }
 
   private void scanEntry(
-      SecureDirectoryStream<Path> parentDirectory, Path file, String path, FileSetScanResult scanResult)
+      SecureDirectoryStream<Path> parentDirectory,
+      Path file,
+      String path,
+      FileSetScanResult scanResult)
       throws IOException, RefusedException {
     FileStat stat = FileStat.of(file);
     switch (stat.fileType()) {

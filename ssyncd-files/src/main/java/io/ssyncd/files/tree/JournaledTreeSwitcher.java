@@ -98,7 +98,8 @@ final class JournaledTreeSwitcher {
    *     the edits made since the scan
    * @return whether any local edit was saved as a conflict copy
    */
-  boolean installVersion(SwitchPlan requested, Manifest next, @Nullable FileSetScanResult recentScan)
+  boolean installVersion(
+      SwitchPlan requested, Manifest next, @Nullable FileSetScanResult recentScan)
       throws IOException {
     FileSetVersionMarker installed = markers.installedVersionMarker();
     FileSetVersionMarker unfinished = markers.readUnfinishedInstallTarget().orElse(null);
@@ -177,7 +178,10 @@ final class JournaledTreeSwitcher {
   }
 
   private boolean executeVersionInstall(
-      FileSetVersionMarker next, SwitchPlan plan, Manifest interruptedInstallTarget, FileSetScanResult liveDirectoryScan)
+      FileSetVersionMarker next,
+      SwitchPlan plan,
+      Manifest interruptedInstallTarget,
+      FileSetScanResult liveDirectoryScan)
       throws IOException {
     FileSetVersionMarker installed = markers.installedVersionMarker();
     Manifest selected = scanner.keepPathsMatchingIncludePatterns(next.manifest());
@@ -188,7 +192,8 @@ final class JournaledTreeSwitcher {
                 installed.manifest().byPath(), liveDirectoryScan.entries, incoming, history)
             : selected;
     LiveDirectoryUpdate.ComparedManifests trees =
-        new LiveDirectoryUpdate.ComparedManifests(installed, interruptedInstallTarget, selected, merged);
+        new LiveDirectoryUpdate.ComparedManifests(
+            installed, interruptedInstallTarget, selected, merged);
     StagedTree staged = new StagedTree(metadataDirectory, next.version(), blobs, writeObserver);
     ReplacedFileGuard outgoing =
         new ReplacedFileGuard(
@@ -200,7 +205,15 @@ final class JournaledTreeSwitcher {
             new SecureDirectoryTree(metadataDirectory, writeObserver)) {
       update =
           new LiveDirectoryUpdate(
-              set.path(), liveDirectoryScan, plan, trees, staged, conflictCopies, outgoing, tree, metadataTree);
+              set.path(),
+              liveDirectoryScan,
+              plan,
+              trees,
+              staged,
+              conflictCopies,
+              outgoing,
+              tree,
+              metadataTree);
       update.run();
     }
     NativeFiles.syncFileSystem(metadataDirectory);
@@ -313,7 +326,8 @@ final class JournaledTreeSwitcher {
    * directory. Also truncates the files' modification times to milliseconds, as on the other
    * members.
    */
-  void markInstalled(long version, Manifest publishedManifest, @Nullable FileSetScanResult recentScan)
+  void markInstalled(
+      long version, Manifest publishedManifest, @Nullable FileSetScanResult recentScan)
       throws IOException {
     FileSetVersionMarker next =
         new FileSetVersionMarker(

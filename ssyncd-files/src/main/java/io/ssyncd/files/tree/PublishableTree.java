@@ -93,7 +93,9 @@ final class PublishableTree {
    * @param targetEntries the entries to publish, by path
    */
   private static void copyEntryAndMissingParents(
-      TreeEntry entry, Map<String, TreeEntry> installedEntries, Map<String, TreeEntry> targetEntries) {
+      TreeEntry entry,
+      Map<String, TreeEntry> installedEntries,
+      Map<String, TreeEntry> targetEntries) {
     targetEntries.put(entry.path(), entry);
     TreeEntry parent = installedEntries.get(TreeRules.parentPath(entry.path()));
     if (parent != null) {

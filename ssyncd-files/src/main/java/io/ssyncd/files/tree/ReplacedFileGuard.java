@@ -58,12 +58,13 @@ final class ReplacedFileGuard {
    * Deletes the old file that an installation has just replaced or removed. First backs the file up
    * as a conflict copy if it was modified after {@code statJustBeforeReplacement} was read.
    *
-   * @param statJustBeforeReplacement the file's attributes just before it was replaced; null if the file did not
-   *     exist
-   * @param statFromScan the file's attributes in the directory scan that preceded the installation; null
-   *     if the file did not exist
+   * @param statJustBeforeReplacement the file's attributes just before it was replaced; null if the
+   *     file did not exist
+   * @param statFromScan the file's attributes in the directory scan that preceded the installation;
+   *     null if the file did not exist
    */
-  void discardReplacedFile(String path, @Nullable FileStat statJustBeforeReplacement, @Nullable FileStat statFromScan)
+  void discardReplacedFile(
+      String path, @Nullable FileStat statJustBeforeReplacement, @Nullable FileStat statFromScan)
       throws IOException {
     writeObserver.beforeWrite("discard " + path);
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {

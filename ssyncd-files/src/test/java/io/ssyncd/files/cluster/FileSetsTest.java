@@ -69,7 +69,9 @@ class FileSetsTest {
     for (String member : List.of("a", "b")) {
       FileSetWorker local = cluster.sets(member).localSetsOrThrow().workersByName().get(SET);
       awaitThat(member + " reports its files", () -> !local.state().problem().isEmpty());
-      assertThat(local.state().isBlockedFromApplyingVersions()).as("grounds for files-behind").isFalse();
+      assertThat(local.state().isBlockedFromApplyingVersions())
+          .as("grounds for files-behind")
+          .isFalse();
       assertThat(FileSetReadiness.determineReadiness(local, local.state(), next).reason())
           .isEqualTo("version " + next + " is being applied");
     }
@@ -157,7 +159,8 @@ class FileSetsTest {
                 assertThat(status.members())
                     .extracting(FileSetStatus.MemberCopyStatus::name)
                     .containsExactly("a", "b", "c"))
-        .satisfies(status -> assertThat(status.members()).allMatch(member -> member.lastFullScanMs() > 0));
+        .satisfies(
+            status -> assertThat(status.members()).allMatch(member -> member.lastFullScanMs() > 0));
     awaitThat("all is well", () -> warningCodes("c").isEmpty());
   }
 

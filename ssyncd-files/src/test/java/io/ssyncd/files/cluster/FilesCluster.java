@@ -187,7 +187,8 @@ final class FilesCluster implements AutoCloseable {
         member + " is there",
         () -> {
           FileSetStatus status = sets(member).status().get(0);
-          return status.versionBeingRolledOut() == null && host(member).version() == status.current().number();
+          return status.versionBeingRolledOut() == null
+              && host(member).version() == status.current().number();
         });
   }
 

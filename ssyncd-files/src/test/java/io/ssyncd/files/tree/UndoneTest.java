@@ -68,7 +68,9 @@ class UndoneTest {
     List<String> all = new ArrayList<>();
     for (DisplacedEdit each : two.tree().displacedEdits()) {
       String what =
-          each.hasCopy() ? two.read(each.conflictCopyPath()) : each.undoneOwnerAndMode().split(" and ", -1)[0];
+          each.hasCopy()
+              ? two.read(each.conflictCopyPath())
+              : each.undoneOwnerAndMode().split(" and ", -1)[0];
       all.add(each.path() + " " + each.cause() + " " + what);
     }
     return all;

@@ -62,12 +62,14 @@ public final class ControlProtocol {
   /**
    * Executes one command line.
    *
-   * @param responseLineConsumer receives the response lines; the last starts with {@code ok} or {@code err}
+   * @param responseLineConsumer receives the response lines; the last starts with {@code ok} or
+   *     {@code err}
    */
   public void execute(String line, Consumer<String> responseLineConsumer) {
     String response;
     try {
-      response = dispatch(new CommandTokens(List.of(line.strip().split("[ \t]+"))), responseLineConsumer);
+      response =
+          dispatch(new CommandTokens(List.of(line.strip().split("[ \t]+"))), responseLineConsumer);
     } catch (IllegalArgumentException | IllegalStateException | IOException e) {
       response = "err " + e.getMessage();
     }

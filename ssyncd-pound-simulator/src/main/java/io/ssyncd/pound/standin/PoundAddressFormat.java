@@ -33,7 +33,13 @@ final class PoundAddressFormat {
   }
 
   private static String formatIpv4(byte[] address) {
-    return (address[0] & 0xff) + "." + (address[1] & 0xff) + "." + (address[2] & 0xff) + "." + (address[3] & 0xff);
+    return (address[0] & 0xff)
+        + "."
+        + (address[1] & 0xff)
+        + "."
+        + (address[2] & 0xff)
+        + "."
+        + (address[3] & 0xff);
   }
 
   /**

@@ -45,7 +45,8 @@ public final class PoundCfgWriter {
   }
 
   private void appendService(int indentLevel, Service service, String urlPrefix) {
-    appendLine(indentLevel, service.name().isEmpty() ? "Service" : "Service \"" + service.name() + "\"");
+    appendLine(
+        indentLevel, service.name().isEmpty() ? "Service" : "Service \"" + service.name() + "\"");
     appendLine(indentLevel + 1, "URL \"^" + urlPrefix + "\"");
     if (service.type() != SimulatorSessionType.NONE) {
       appendLine(indentLevel + 1, "Session");

@@ -225,7 +225,13 @@ final class ServiceTable {
 
   private void sendEvent(int action, SessionEntry entry) {
     eventSender.sendEvent(
-        action, listener, service, backendIndex(entry), entry.key, backendAddress(entry), entry.lastAccess);
+        action,
+        listener,
+        service,
+        backendIndex(entry),
+        entry.key,
+        backendAddress(entry),
+        entry.lastAccess);
   }
 
   private static int backendIndex(SessionEntry entry) {

@@ -103,7 +103,10 @@ final class ClusterStatus {
   }
 
   private LogMember toLogMember(
-      String name, LogConfig.MemberAddress address, boolean voter, RaftRoleLeaderAndTerm raftState) {
+      String name,
+      LogConfig.MemberAddress address,
+      boolean voter,
+      RaftRoleLeaderAndTerm raftState) {
     boolean self = name.equals(config.member());
     RaftPeer peer = peers.peer(name);
     Role remoteRole = name.equals(raftState.leader()) ? Role.LEADER : Role.FOLLOWER;

@@ -217,7 +217,9 @@ final class FirstPeerAutoJoin implements JoinService {
     return name;
   }
 
-  private Introduced buildResponse(Introduced.Code code, String requesterName, String rejectionReason) {
-    return new Introduced(code, config.cluster(), requesterName, membership.memberList().members(), rejectionReason);
+  private Introduced buildResponse(
+      Introduced.Code code, String requesterName, String rejectionReason) {
+    return new Introduced(
+        code, config.cluster(), requesterName, membership.memberList().members(), rejectionReason);
   }
 }

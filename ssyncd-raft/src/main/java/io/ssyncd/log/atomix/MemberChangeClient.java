@@ -144,7 +144,9 @@ final class MemberChangeClient {
     switch (result.code()) {
       case DONE -> pending.done().complete(null);
       case REFUSED ->
-          pending.done().completeExceptionally(new IllegalArgumentException(result.failureReason()));
+          pending
+              .done()
+              .completeExceptionally(new IllegalArgumentException(result.failureReason()));
       case UNAVAILABLE ->
           pending.done().completeExceptionally(new LogUnavailableException(result.failureReason()));
       case ELSEWHERE -> scheduleRetry(pending, result.failureReason());

@@ -70,7 +70,8 @@ final class RaftMemberFactory {
       if (config.pairing().filter(LogConfig.Pairing::alone).isPresent()) {
         ForceNewCluster.rewriteMembership(config, last);
       }
-      return open(ledgers, new LogEndTracker(ledgers.acks().acknowledgedTerm(), last), machine, listener);
+      return open(
+          ledgers, new LogEndTracker(ledgers.acks().acknowledgedTerm(), last), machine, listener);
     } catch (LogRefusedException | RuntimeException e) {
       ledgers.close();
       throw e;

@@ -222,7 +222,8 @@ public final class Authority {
   }
 
   private static void writeCertificateAndKeyFiles(
-      Path directory, String certificateFileName, String keyFileName, CertificateAndKey generated) throws IOException {
+      Path directory, String certificateFileName, String keyFileName, CertificateAndKey generated)
+      throws IOException {
     if (!Files.isDirectory(directory)) {
       Files.createDirectories(
           directory,

@@ -143,7 +143,8 @@ public record Credentials(
     }
   }
 
-  private static String describeNameMismatch(MemberName nameInCertificate, MemberName configuredName) {
+  private static String describeNameMismatch(
+      MemberName nameInCertificate, MemberName configuredName) {
     if (nameInCertificate.cluster().equals(configuredName.cluster())) {
       return "the certificate is for %s, but this member is %s; install this member's own certificate"
           .formatted(nameInCertificate, configuredName);

@@ -220,7 +220,9 @@ public final class OperatorWriteExecutor {
    * restores records. Kinds that are not listed sort last.
    */
   private static int positionInWriteSequence(List<Kind> promotionOrder, Kind kind) {
-    return promotionOrder.contains(kind) ? promotionOrder.indexOf(kind) : promotionOrder.size() + kind.ordinal();
+    return promotionOrder.contains(kind)
+        ? promotionOrder.indexOf(kind)
+        : promotionOrder.size() + kind.ordinal();
   }
 
   private boolean awaitReadBarrier(WriteReportBuilder reportBuilder) throws InterruptedException {
@@ -240,7 +242,8 @@ public final class OperatorWriteExecutor {
    * Writes the replicated records to one Pound proxy or group of kernel tables, and returns whether
    * the write completed. A dry run only reports what would change.
    */
-  private boolean write(LocalFeed local, WriteOrder.Fence abortCondition, WriteReportBuilder reportBuilder)
+  private boolean write(
+      LocalFeed local, WriteOrder.Fence abortCondition, WriteReportBuilder reportBuilder)
       throws InterruptedException {
     WriteOrder order = WriteOrder.ofRequest(table, reportBuilder.request(), abortCondition);
     CancellableTask<List<ScopeReport>> write =

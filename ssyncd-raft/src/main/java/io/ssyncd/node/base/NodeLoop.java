@@ -64,7 +64,10 @@ public final class NodeLoop implements Executor, AutoCloseable {
     RepeatedFailure failure = new RepeatedFailure();
     var unused =
         executor.scheduleWithFixedDelay(
-            () -> runAndLogFailure(task, failure), 0, delayBetweenRuns.toNanos(), TimeUnit.NANOSECONDS);
+            () -> runAndLogFailure(task, failure),
+            0,
+            delayBetweenRuns.toNanos(),
+            TimeUnit.NANOSECONDS);
   }
 
   /** Rejects new tasks and cancels the timers, without waiting for the running task. */

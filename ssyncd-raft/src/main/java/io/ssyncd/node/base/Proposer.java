@@ -151,7 +151,8 @@ public final class Proposer implements AutoCloseable {
 
   private CompletableFuture<Committed> startProposal(PendingProposal proposal) {
     pendingProposals.add(proposal);
-    var unused = proposal.done.whenComplete((committed, error) -> pendingProposals.remove(proposal));
+    var unused =
+        proposal.done.whenComplete((committed, error) -> pendingProposals.remove(proposal));
     if (closed) {
       proposal.failWithShutdown();
     }

@@ -63,13 +63,15 @@ public final class LocalTimeTableView implements TableView {
    * the median of all members' clocks.
    */
   private long aheadOfClusterTimeMs(Kind kind) {
-    long ownMs =
-        clock.aheadOfClusterTimeMillis() + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
-    long leadersMs = aheadMs.getAsLong();
-    // ownMs is this host's deviation from the median of all members' clocks, with small deviations
-    // rounded to zero. If ownMs is zero and the leader's clock is close to this host's, use the
-    // measured offset to the leader instead, because it is more precise.
-    return ownMs == 0 && Math.abs(leadersMs) < HostClock.LEAST_JUMP.toMillis() ? -leadersMs : ownMs;
+    long aheadOfMedianMs =
+        clock.aheadOfClusterTimeMillis()
+            + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
+    long aheadOfLeaderMs = -aheadMs.getAsLong();
+    // A small offset from the median is rounded to zero. The offset from the leader's clock is then
+    // more precise, provided that it is small too.
+    return aheadOfMedianMs == 0 && Math.abs(aheadOfLeaderMs) < HostClock.LEAST_JUMP.toMillis()
+        ? aheadOfLeaderMs
+        : aheadOfMedianMs;
   }
 
   @Override

@@ -101,10 +101,14 @@ final class ReplicaComparison {
         ScopeDigest secondSide = two.digestsByScope().getOrDefault(scope, ScopeDigest.NOTHING);
         scopes.add(
             new TableDiff.ScopeDiff(
-                scope, firstSide.recordCount(), secondSide.recordCount(), firstSide.equals(secondSide)));
+                scope,
+                firstSide.recordCount(),
+                secondSide.recordCount(),
+                firstSide.equals(secondSide)));
         if (!firstSide.equals(secondSide)) {
           compareHashBucketsOfScope(
-              scope, ScopeBuckets.countFor(Math.max(firstSide.recordCount(), secondSide.recordCount())));
+              scope,
+              ScopeBuckets.countFor(Math.max(firstSide.recordCount(), secondSide.recordCount())));
         }
       }
       List<String> metadataDifferences =

@@ -85,9 +85,11 @@ public final class FeedReadiness {
    * Returns the current failover readiness of this farm or record kind. Call several times a
    * second.
    *
-   * @param replicatedRecordCount the number of replicated records that belong in the local proxy or kernel tables
+   * @param replicatedRecordCount the number of replicated records that belong in the local proxy or
+   *     kernel tables
    */
-  public Readiness evaluate(RoleAndSettings roleAndSettings, TableView table, long replicatedRecordCount, long nowNanos) {
+  public Readiness evaluate(
+      RoleAndSettings roleAndSettings, TableView table, long replicatedRecordCount, long nowNanos) {
     boolean proxy = local.feed().kind().isProxy();
     if (!local.isOpen()) {
       String reason = "replication cannot be started on this host";
@@ -145,11 +147,17 @@ public final class FeedReadiness {
       trafficNanos = nowNanos;
     }
     everConnected |= connected;
-    failed = !connected && (failed || (wasConnected && (roleAndSettings.isLeader() || !ledWhileConnected)));
+    failed =
+        !connected
+            && (failed || (wasConnected && (roleAndSettings.isLeader() || !ledWhileConnected)));
     ledWhileConnected = connected && (ledWhileConnected || roleAndSettings.isLeader());
     wasConnected = connected;
-    writtenAsLeader = roleAndSettings.isLeader() && (writtenAsLeader || local.source().isIngesting());
-    if (!connected || roleAndSettings.isLeader() || roleAndSettings.holdsVip() || !local.feed().kind().isProxy()) {
+    writtenAsLeader =
+        roleAndSettings.isLeader() && (writtenAsLeader || local.source().isIngesting());
+    if (!connected
+        || roleAndSettings.isLeader()
+        || roleAndSettings.holdsVip()
+        || !local.feed().kind().isProxy()) {
       idleSinceNanos = null;
     } else if (idleSinceNanos == null) {
       idleSinceNanos = nowNanos;
@@ -177,7 +185,8 @@ public final class FeedReadiness {
             || failed
             || ranOnStandby
             || (roleAndSettings.standbySyncEnabled()
-                && (roleAndSettings.vipFollowsLeader() || roleAndSettings.marker().doProxiesRunOnStandby()));
+                && (roleAndSettings.vipFollowsLeader()
+                    || roleAndSettings.marker().doProxiesRunOnStandby()));
     boolean startsOnPromotion = !expected;
     return startsOnPromotion && local.source().isUnreachable()
         ? Readiness.unavailable(
@@ -238,20 +247,24 @@ public final class FeedReadiness {
     }
     if (local.sink().isProxyEmptyAfterRestart() && !backlog.isWriting()) {
       backlog.markAllRecordsUnwritten();
-    } else if (roleAndSettings.isLeader() && !local.health().isPromotionWriteRunningOrLastWriteFailed()) {
+    } else if (roleAndSettings.isLeader()
+        && !local.health().isPromotionWriteRunningOrLastWriteFailed()) {
       backlog.markUpToDate();
     }
     OptionalLong left =
         local.queryEndpoint(endpoint -> endpoint.sink().left(), OptionalLong.empty());
     Readiness readiness = backlog.readiness(replicatedRecordCount, left, nowNanos);
-    boolean current = roleAndSettings.standbySyncEnabled() && !roleAndSettings.syncIntervalExceedsOneSecond();
+    boolean current =
+        roleAndSettings.standbySyncEnabled() && !roleAndSettings.syncIntervalExceedsOneSecond();
     return current || writtenAsLeader ? readiness : readiness.asIntendedByOperator();
   }
 
   private Readiness createReadinessForIntendedLimitation(
       Impact impact, String reason, long unwrittenRecordCount) {
     Duration estimate =
-        impact == Impact.DELAY ? local.backlog().estimateWriteTime(unwrittenRecordCount) : Duration.ZERO;
+        impact == Impact.DELAY
+            ? local.backlog().estimateWriteTime(unwrittenRecordCount)
+            : Duration.ZERO;
     return new Readiness(impact, reason, unwrittenRecordCount, estimate, true);
   }
 }

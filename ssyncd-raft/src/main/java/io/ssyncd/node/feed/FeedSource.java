@@ -30,13 +30,13 @@ public final class FeedSource {
 
   private final Feed feed;
   private final GuardedEndpoint endpoint;
-  private final SourceStandbyController standby;
+  private final StandbyForwardingSwitch standby;
   private final SinkHealth health;
   private final long openedNanos = System.nanoTime();
   private volatile boolean ingesting;
 
   FeedSource(
-      Feed feed, GuardedEndpoint endpoint, SourceStandbyController standby, SinkHealth health) {
+      Feed feed, GuardedEndpoint endpoint, StandbyForwardingSwitch standby, SinkHealth health) {
     this.feed = feed;
     this.endpoint = endpoint;
     this.standby = standby;

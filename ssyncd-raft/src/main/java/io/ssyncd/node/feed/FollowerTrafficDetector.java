@@ -86,7 +86,8 @@ public final class FollowerTrafficDetector {
     // to the leader keeps writing to Pound while clients use it, and those writes cause events too.
     // Such a follower therefore counts only the events that clients cause.
     boolean standby = localFeed.standbyController().canForwardToLeader();
-    long events = standby ? localFeed.source().clientChangeCount() : localFeed.source().eventCount();
+    long events =
+        standby ? localFeed.source().clientChangeCount() : localFeed.source().eventCount();
     TrafficSample before = samples.get(localFeed.feed());
     TrafficSample now = new TrafficSample(events, 0);
     if (before != null

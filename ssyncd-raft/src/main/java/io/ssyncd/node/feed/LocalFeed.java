@@ -51,7 +51,7 @@ public final class LocalFeed {
   private final FeedSink sink;
   private final FeedWriter writer;
   private final FeedReadiness readiness = new FeedReadiness(this);
-  private final SourceStandbyController standby = new SourceStandbyController(this);
+  private final StandbyForwardingSwitch standby = new StandbyForwardingSwitch(this);
   private long comparedNanos = System.nanoTime() - COMPATIBILITY_CHECK_INTERVAL.toNanos();
 
   /**
@@ -119,7 +119,7 @@ public final class LocalFeed {
     return backlog;
   }
 
-  public SourceStandbyController standbyController() {
+  public StandbyForwardingSwitch standbyController() {
     return standby;
   }
 

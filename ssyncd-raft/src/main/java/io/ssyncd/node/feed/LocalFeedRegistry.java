@@ -39,8 +39,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Opens and closes the local endpoint of each replicated farm and record kind: those configured or
  * started by an operator, minus those stopped. Endpoints are open on every balancer, regardless of
- * its role. Confined to the node thread, except for {@link #activeFeeds}, {@link #mayContainSecret}, {@link
- * #describeMissingRecords}, {@link #warning} and the {@link HostRecords} methods.
+ * its role. Confined to the node thread, except for {@link #activeFeeds}, {@link
+ * #mayContainSecret}, {@link #describeMissingRecords}, {@link #warning} and the {@link HostRecords}
+ * methods.
  */
 public final class LocalFeedRegistry implements HostRecords {
   /**

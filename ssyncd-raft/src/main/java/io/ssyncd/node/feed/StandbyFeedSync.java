@@ -177,7 +177,8 @@ final class StandbyFeedSync {
    * @param reports null if the write failed or was cancelled, which forces a full sync
    * @param delayBeforeNextWrite the delay before the next write after a success
    */
-  synchronized void onWriteEnded(@Nullable List<ScopeReport> reports, Duration delayBeforeNextWrite) {
+  synchronized void onWriteEnded(
+      @Nullable List<ScopeReport> reports, Duration delayBeforeNextWrite) {
     write = null;
     if (reports == null) {
       fullSyncNeeded = true;
@@ -194,7 +195,8 @@ final class StandbyFeedSync {
       retry.reset();
     }
     mayWriteEarly = reports != null && delayBeforeNextWrite.compareTo(Readiness.MAX_DELAY) <= 0;
-    dueNanos = System.nanoTime() + (reports == null ? retry.nextDelay() : delayBeforeNextWrite).toNanos();
+    dueNanos =
+        System.nanoTime() + (reports == null ? retry.nextDelay() : delayBeforeNextWrite).toNanos();
   }
 
   /**

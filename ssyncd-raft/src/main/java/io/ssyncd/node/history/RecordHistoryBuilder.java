@@ -53,8 +53,8 @@ final class RecordHistoryBuilder {
   /**
    * Adds an insert, update or deletion to the record's history.
    *
-   * @param keyInLogEntry the key that the log entry used; one record can have several equivalent keys
-   *     (see {@link Aliases})
+   * @param keyInLogEntry the key that the log entry used; one record can have several equivalent
+   *     keys (see {@link Aliases})
    */
   void addChange(SessionKey keyInLogEntry, RecordChange change) {
     if (change.record() != null) {

@@ -179,12 +179,10 @@ public final class Promotion {
                 "The first log entry of term " + now.term(),
                 open)
             .whenComplete(
-                (done, error) ->
-                    loop.execute(() -> onFirstEntryCommittedOrFailed(now, error)));
+                (done, error) -> loop.execute(() -> onFirstEntryCommittedOrFailed(now, error)));
   }
 
-  private void onFirstEntryCommittedOrFailed(
-      LeaderTerm proposingTerm, @Nullable Throwable error) {
+  private void onFirstEntryCommittedOrFailed(LeaderTerm proposingTerm, @Nullable Throwable error) {
     if (error == null) {
       continueOrRestartPromotion();
     } else if (isWaitingForFirstEntryOfTerm(proposingTerm)) {

@@ -356,10 +356,13 @@ public final class QuorumLossRecovery {
     var unused =
         write
             .apply(request)
-            .whenComplete((report, error) -> loop.execute(() -> onRestoreFromLocalReplicaEnded(report, error)));
+            .whenComplete(
+                (report, error) ->
+                    loop.execute(() -> onRestoreFromLocalReplicaEnded(report, error)));
   }
 
-  private void onRestoreFromLocalReplicaEnded(@Nullable WriteReport report, @Nullable Throwable error) {
+  private void onRestoreFromLocalReplicaEnded(
+      @Nullable WriteReport report, @Nullable Throwable error) {
     writesInFlight--;
     boolean failed = report == null || !report.errors().isEmpty();
     if (!failed && writesInFlight == 0) {

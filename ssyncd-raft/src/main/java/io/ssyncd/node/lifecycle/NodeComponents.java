@@ -175,7 +175,8 @@ public final class NodeComponents {
             endpoints,
             new FeedLifecycleListener());
     this.vipMonitor =
-        new LocalVipMonitor(config, host, threads.vipPoller(), () -> loop.execute(this::onVipMoved));
+        new LocalVipMonitor(
+            config, host, threads.vipPoller(), () -> loop.execute(this::onVipMoved));
     this.members =
         new ClusterMemberView(
             raft, config.name(), tuning.memberStatusMaxAge(), config.clockLimit());

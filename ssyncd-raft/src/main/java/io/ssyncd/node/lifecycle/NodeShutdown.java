@@ -95,11 +95,11 @@ public final class NodeShutdown {
             (transfer.isDone() && isLeader())
                 || components.successors.findBestSuccessor().isEmpty();
     Duration timeout =
-        Collections.min(List.of(MAX_HANDOVER_WAIT, components.track.maxTimeToKeepVipAfterStepDown()));
+        Collections.min(
+            List.of(MAX_HANDOVER_WAIT, components.track.maxTimeToKeepVipAfterStepDown()));
     boolean ended =
         awaitCondition(
-            () -> !components.track.mayStillBeKeepingVip() || failed.getAsBoolean(),
-            timeout);
+            () -> !components.track.mayStillBeKeepingVip() || failed.getAsBoolean(), timeout);
     if (!ended || components.track.mayStillBeKeepingVip()) {
       log.warn("No other member has taken the VIP yet. This member stops anyway.");
     } else if (!awaitCondition(

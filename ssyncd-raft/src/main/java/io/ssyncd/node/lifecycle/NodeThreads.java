@@ -15,7 +15,11 @@ import io.ssyncd.node.base.NodeLoop;
  * @param persistence saves when the replica was last up to date
  */
 record NodeThreads(
-    NodeLoop node, NodeLoop ingest, NodeLoop vipPoller, NodeLoop trackFileWriter, NodeLoop persistence)
+    NodeLoop node,
+    NodeLoop ingest,
+    NodeLoop vipPoller,
+    NodeLoop trackFileWriter,
+    NodeLoop persistence)
     implements AutoCloseable {
 
   static NodeThreads of(String member) {

@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param self this member's name
  * @param maxClockOffset the clock difference between members above which a warning is raised
- * @param unreachableReason takes a member's name and returns why that member is unreachable, or null if the
- *     reason is unknown
+ * @param unreachableReason takes a member's name and returns why that member is unreachable, or
+ *     null if the reason is unknown
  * @param peers the members with their latest status messages
  */
 record MemberWarnings(

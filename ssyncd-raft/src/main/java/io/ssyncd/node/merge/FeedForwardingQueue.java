@@ -4,7 +4,7 @@ import io.ssyncd.node.Figure;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.feed.LocalFeed;
-import io.ssyncd.node.feed.SourceStandbyController;
+import io.ssyncd.node.feed.StandbyForwardingSwitch;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
  * session once this host is known to have held the VIP. A record stays pending until a leader
  * acknowledges it.
  */
-final class FeedForwardingQueue implements SourceStandbyController.ForwardingQueue {
+final class FeedForwardingQueue implements StandbyForwardingSwitch.ForwardingQueue {
   /**
    * How long a collected session is kept while this member has not yet detected the VIP's arrival.
    */

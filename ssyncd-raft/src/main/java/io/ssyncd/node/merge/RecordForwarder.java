@@ -155,7 +155,8 @@ final class RecordForwarder {
     }
     NodeLoop.Timer unused =
         thread.schedule(
-            retry.nextDelay(), () -> resumeSendingUnlessNewerRequestWasSent(respondedRequestNumber));
+            retry.nextDelay(),
+            () -> resumeSendingUnlessNewerRequestWasSent(respondedRequestNumber));
   }
 
   private void resumeSendingUnlessNewerRequestWasSent(long finishedRequestNumber) {

@@ -26,7 +26,8 @@ public final class ReadinessLog {
 
   private void logChanges(String member, MemberReadiness currentReadiness) {
     MemberReadiness before = logged.put(member, currentReadiness);
-    currentReadiness.problems()
+    currentReadiness
+        .problems()
         .forEach(
             (subject, its) -> {
               if (before != null && isSameProblem(before.get(subject), its)) {

@@ -166,8 +166,7 @@ public final class ReadinessMonitor {
               .readiness()
               .evaluate(
                   setup, inputs.table(), local.sink().countRecordsForThisSink(counts), nowNanos);
-      subjects.put(
-          WarningSubjects.ofFeed(feed), own.worseOf(checkForMissingHostFeatures(local)));
+      subjects.put(WarningSubjects.ofFeed(feed), own.worseOf(checkForMissingHostFeatures(local)));
     }
   }
 

@@ -194,7 +194,8 @@ public final class TrackUpdater {
     }
     if (vipFollowsLeader && !maintenanceMode.isEnabled()) {
       now = adjustForHandover(now, view, nanos);
-      if (now.value() == TrackFile.FORCE_FAULT && vipMonitor.isKeepalivedInFaultNotCausedBySsyncd()) {
+      if (now.value() == TrackFile.FORCE_FAULT
+          && vipMonitor.isKeepalivedInFaultNotCausedBySsyncd()) {
         now =
             new TrackPolicy.TrackValue(
                 TrackFile.CANNOT_SERVE_ALL,

@@ -145,7 +145,8 @@ public final class StandaloneRaftServer implements AutoCloseable {
     ledgers = VoteAndAckFiles.open(directory);
     FatalErrorHandler halt = new FatalErrorHandler(why -> {});
     LogFiles files = new LogFiles(config);
-    LogEndTracker end = new LogEndTracker(ledgers.acks().acknowledgedTerm(), files.verifyAndRecover(ledgers));
+    LogEndTracker end =
+        new LogEndTracker(ledgers.acks().acknowledgedTerm(), files.verifyAndRecover(ledgers));
     AckRecordingDisk ledger = new AckRecordingDisk(disk, end, ledgers.acks());
     LogCounters counters = new LogCounters();
     syncer = new LogSyncer(ledger, Runnable::run, halt, counters);

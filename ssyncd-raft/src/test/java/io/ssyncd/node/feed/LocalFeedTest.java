@@ -200,7 +200,7 @@ class LocalFeedTest {
    * in between must still update the sink state.
    */
   @Test
-  void manualWriteUpdatesStatusAfterAbortedRestore() {
+  void writeCommandSucceedsAfterFailoverWriteWasAborted() {
     assertThat(write(feed, () -> false, FeedWriter.WriteTrigger.PROMOTION).result())
         .failsWithin(AWAIT_TIMEOUT);
     assertThat(state()).isEqualTo("IDLE");

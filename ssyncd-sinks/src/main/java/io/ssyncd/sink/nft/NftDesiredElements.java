@@ -160,7 +160,11 @@ final class NftDesiredElements {
     if (recent.isPresent() && RecentToNftConverter.isAddressToMarkMap(map)) {
       atMs =
           Math.max(
-              atMs, recent.get().deletionTimeOfMatchingXtRecentEntryMs(entry, cluster).orElse(Long.MIN_VALUE));
+              atMs,
+              recent
+                  .get()
+                  .deletionTimeOfMatchingXtRecentEntryMs(entry, cluster)
+                  .orElse(Long.MIN_VALUE));
     }
     return entry.usedMs() < atMs;
   }

@@ -42,11 +42,13 @@ record NftHostCheck(NftConfig config, MapsOpener opener, IpForwardingSettings fo
       for (String table : tablesOfSelectedMaps(names)) {
         TableRules rules = kernel.summarizeActiveRules(table).orElse(null);
         if (rules != null
-            && forwarding.isForwardingNeededButDisabled(rules, IpForwardingSettings.IpVersion.IPV4)) {
+            && forwarding.isForwardingNeededButDisabled(
+                rules, IpForwardingSettings.IpVersion.IPV4)) {
           all.add(forwardingOffWarning(table, "IPv4", "net.ipv4.ip_forward"));
         }
         if (rules != null
-            && forwarding.isForwardingNeededButDisabled(rules, IpForwardingSettings.IpVersion.IPV6)) {
+            && forwarding.isForwardingNeededButDisabled(
+                rules, IpForwardingSettings.IpVersion.IPV6)) {
           all.add(forwardingOffWarning(table, "IPv6", "net.ipv6.conf.all.forwarding"));
         }
       }

@@ -46,7 +46,9 @@ final class NftRecordRouter {
         .filter(each -> !each.getKey().equals(map))
         .filter(
             each ->
-                findXtRecentConverterForMap(map).filter(each.getValue()::hasSameTableNamePattern).isPresent())
+                findXtRecentConverterForMap(map)
+                    .filter(each.getValue()::hasSameTableNamePattern)
+                    .isPresent())
         .map(Map.Entry::getKey)
         .toList();
   }

@@ -117,7 +117,8 @@ public final class NftSection {
       if (isGlob(map)) {
         fromRecentSection.wrong(map, "must name one map, not a glob");
       } else if (!maps.match(map)) {
-        fromRecentSection.wrong(map, "names a map that is not in nft.maps; add the map to nft.maps");
+        fromRecentSection.wrong(
+            map, "names a map that is not in nft.maps; add the map to nft.maps");
       }
       KindSettings mapSection = fromRecentSection.section(map);
       String tables = mapSection.required("tables");

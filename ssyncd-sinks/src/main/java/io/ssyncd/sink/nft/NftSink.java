@@ -267,7 +267,8 @@ public final class NftSink implements SessionSink {
     NftMapSync write =
         new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally);
     long elements =
-        write.syncMapAndEstimateElementCount(backends.readValidBackendFilter(map, kernelMaps, tally));
+        write.syncMapAndEstimateElementCount(
+            backends.readValidBackendFilter(map, kernelMaps, tally));
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
@@ -306,7 +307,8 @@ public final class NftSink implements SessionSink {
     }
   }
 
-  private void warnOfTypeMismatchOrNearlyFullMap(MapShape map, long elementCount, ScopeReport report) {
+  private void warnOfTypeMismatchOrNearlyFullMap(
+      MapShape map, long elementCount, ScopeReport report) {
     long differ = report.reasons().getOrDefault(Reason.TYPE_DIFFERS, 0L);
     if (differ > 0) {
       String example = report.examples().stream().findFirst().orElse("");
@@ -381,7 +383,8 @@ public final class NftSink implements SessionSink {
    * Clears the given local maps, or all selected maps if the set is empty. This is the local part
    * of the {@code clear nft} command.
    */
-  SortedMap<Scope, Integer> clear(Set<Scope> scopesToClear) throws IOException, InterruptedException {
+  SortedMap<Scope, Integer> clear(Set<Scope> scopesToClear)
+      throws IOException, InterruptedException {
     return runEraseOperation(
         (in, eraser) -> {
           List<MapShape> all = new ArrayList<>(in.all());
@@ -389,7 +392,8 @@ public final class NftSink implements SessionSink {
               map ->
                   !scopes.isMapSelectedInConfig(map.name())
                       || map.objection().isPresent()
-                      || !scopesToClear.isEmpty() && !scopesToClear.contains(new Scope(Kind.NFT, map.name())));
+                      || !scopesToClear.isEmpty()
+                          && !scopesToClear.contains(new Scope(Kind.NFT, map.name())));
           return eraser.clear(all);
         });
   }

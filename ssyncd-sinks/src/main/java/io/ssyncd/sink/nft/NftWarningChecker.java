@@ -77,7 +77,8 @@ final class NftWarningChecker {
    * Returns a warning if maps with replicated elements do not exist on this host, so that operators
    * learn of it before a failover.
    *
-   * @param previousWarning the previous result, which is returned if the maps cannot be queried right now
+   * @param previousWarning the previous result, which is returned if the maps cannot be queried
+   *     right now
    */
   Optional<Warning> findMissingMaps(TableView replicatedState, Optional<Warning> previousWarning) {
     return maps.tryQuery(in -> findMissingMaps(in, replicatedState), previousWarning);

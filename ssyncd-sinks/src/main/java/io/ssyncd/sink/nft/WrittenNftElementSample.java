@@ -67,8 +67,8 @@ final class WrittenNftElementSample {
   }
 
   /**
-   * Looks up the next {@code maxLookups} sampled elements in the kernel's map, and returns whether any
-   * of them is missing.
+   * Looks up the next {@code maxLookups} sampled elements in the kernel's map, and returns whether
+   * any of them is missing.
    */
   boolean detectMissingElement(NftMaps maps, MapShape map, int maxLookups) throws IOException {
     long soonMs = System.currentTimeMillis() + EXPIRY_MARGIN_MS;

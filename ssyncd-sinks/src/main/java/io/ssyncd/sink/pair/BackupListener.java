@@ -166,7 +166,9 @@ public final class BackupListener implements AutoCloseable {
     if (connections.stream().anyMatch(LegacyBackupConnection::hasUnmappableSessions)) {
       all.add(
           WarningCatalogue.OLD_BACKUP_PLACES.createWarning(
-              counters.unsentChangeCountsByReason().get(LegacyBackupFrameWriter.REASON_NO_LOCAL_BACKEND)
+              counters
+                      .unsentChangeCountsByReason()
+                      .get(LegacyBackupFrameWriter.REASON_NO_LOCAL_BACKEND)
                   + " session changes were not sent to legacy backups, because this host's"
                   + " pound.cfg lacks their service or backend."));
     }

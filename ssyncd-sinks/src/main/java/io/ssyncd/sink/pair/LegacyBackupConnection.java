@@ -66,8 +66,8 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
   /**
    * An applied log entry that is queued for sending.
    *
-   * @param sizeInQueue the amount that the entry counts towards the queue limit: one plus its number of
-   *     mutations
+   * @param sizeInQueue the amount that the entry counts towards the queue limit: one plus its
+   *     number of mutations
    */
   private record QueuedLogEntry(Entry entry, int sizeInQueue) {}
 

@@ -25,7 +25,10 @@ import org.jspecify.annotations.Nullable;
  * @param dumpBeforeWrite the dump (full listing) of Pound's sessions on which the dry run is based
  */
 record PoundDryRunReporter(
-    List<SessionRecord> replicatedSessions, @Nullable PoundFarm farm, Mirror sessionsInPound, Dump dumpBeforeWrite) {
+    List<SessionRecord> replicatedSessions,
+    @Nullable PoundFarm farm,
+    Mirror sessionsInPound,
+    Dump dumpBeforeWrite) {
 
   /**
    * Adds the sessions that would be written to the dry-run report.

@@ -53,12 +53,13 @@ final class PoundSessionView {
   }
 
   /**
-   * Returns whether Pound's session dump {@code dumpAfterWrite} contains the session that ssyncd wrote, or a
-   * newer version of it.
+   * Returns whether Pound's session dump {@code dumpAfterWrite} contains the session that ssyncd
+   * wrote, or a newer version of it.
    *
    * @param sessionsInPound ssyncd's local copy of the sessions that Pound has reported
    */
-  static boolean isWriteConfirmedBySessionDump(HttpSession written, Mirror sessionsInPound, Dump dumpAfterWrite) {
+  static boolean isWriteConfirmedBySessionDump(
+      HttpSession written, Mirror sessionsInPound, Dump dumpAfterWrite) {
     HttpSession inPound = sessionsInPound.get(written.key(), dumpAfterWrite);
     return inPound != null && PoundWritePlan.isUpToDate(inPound, written);
   }

@@ -207,7 +207,8 @@ public final class PoundSink implements SessionSink {
     }
   }
 
-  private PoundConnection getConnectionAndAcquireWriteLock() throws IOException, InterruptedException {
+  private PoundConnection getConnectionAndAcquireWriteLock()
+      throws IOException, InterruptedException {
     PoundConnection pound = link.connection();
     writeLock.lockInterruptibly();
     return pound;

@@ -84,7 +84,10 @@ final class PromotionWriteVerifier {
     PoundFarm farm = link.farm().running();
     long count =
         written.stream()
-            .filter(session -> !PoundSessionView.isWriteConfirmedBySessionDump(session, link.mirror(), dumpAfterWrite))
+            .filter(
+                session ->
+                    !PoundSessionView.isWriteConfirmedBySessionDump(
+                        session, link.mirror(), dumpAfterWrite))
             .filter(session -> farm == null || farm.refusal(session, now) != Reason.EXPIRED)
             .count();
     if (count > 0) {

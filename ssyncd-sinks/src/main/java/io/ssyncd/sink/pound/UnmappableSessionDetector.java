@@ -228,7 +228,10 @@ final class UnmappableSessionDetector {
   private static Readiness readinessFromRefusalReasons(Stream<Reason> reasons) {
     return reasons
         .findFirst()
-        .map(reason -> Readiness.notReady("Pound would refuse sessions: " + explainWhyPoundRefusesSessions(reason)))
+        .map(
+            reason ->
+                Readiness.notReady(
+                    "Pound would refuse sessions: " + explainWhyPoundRefusesSessions(reason)))
         .orElse(Readiness.READY);
   }
 

@@ -26,7 +26,8 @@ public final class IpForwardingSettings {
    * Returns whether IP forwarding is disabled for the given IP version although the nftables rules
    * need it. The rules need forwarding if they use DNAT to send packets to backends on other hosts.
    */
-  public boolean isForwardingNeededButDisabled(TableRules rules, IpVersion family) throws IOException {
+  public boolean isForwardingNeededButDisabled(TableRules rules, IpVersion family)
+      throws IOException {
     return (family == IpVersion.IPV6 ? rules.hasIpv6DnatRule() : rules.hasIpv4DnatRule())
         && !isEnabled(family)
         && !areAllBackendsOnThisHost(rules.backends(), family);

@@ -51,10 +51,11 @@ final class RecentReadiness implements ReadinessPoller.Check {
    * space for it either.
    *
    * @param sinceNanos when the wait before that lookup began
-   * @param fitsInLeaderTable whether the previously watched entry was still replicated after its wait,
-   *     which shows that the leader's table is larger than this host's
+   * @param fitsInLeaderTable whether the previously watched entry was still replicated after its
+   *     wait, which shows that the leader's table is larger than this host's
    */
-  private record EntryBeyondCapacity(SessionRecord entry, long sinceNanos, boolean fitsInLeaderTable) {}
+  private record EntryBeyondCapacity(
+      SessionRecord entry, long sinceNanos, boolean fitsInLeaderTable) {}
 
   private final KernelTables tables;
   private final RecentFarmRoutingCheck routing;

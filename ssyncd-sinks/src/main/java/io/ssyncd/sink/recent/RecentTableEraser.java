@@ -172,7 +172,8 @@ final class RecentTableEraser {
     }
   }
 
-  private int openTableAndRunOperation(KernelTable table, TableOperation operation) throws IOException {
+  private int openTableAndRunOperation(KernelTable table, TableOperation operation)
+      throws IOException {
     try (TableFiles.Commands commands = tables.files().open(table.name())) {
       return operation.apply(table, commands);
     }

@@ -41,7 +41,8 @@ final class RecentWarningChecker {
               || tableExists(table)
               || tables.isElsewhere(table);
       case TABLE_LIMIT -> countEntries(replicatedState, table) <= tables.module().room();
-      case XT_RECENT_MISSING -> areAllEntriesStoredOutsideXtRecent(replicatedState) || canListTables();
+      case XT_RECENT_MISSING ->
+          areAllEntriesStoredOutsideXtRecent(replicatedState) || canListTables();
       default -> replicatedState.count(Kind.RECENT) == 0;
     };
   }

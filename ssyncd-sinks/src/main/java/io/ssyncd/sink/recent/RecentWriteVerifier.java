@@ -66,10 +66,14 @@ final class RecentWriteVerifier {
    * @param addedTimestampCount the number of timestamps that the write added
    */
   static RowVerificationResult verifyRowWrittenWithCurrentTime(
-      @Nullable RecentRow rowBeforeWrite, RecentRow rowAfterWrite, int addedTimestampCount, JiffiesWidth width) {
+      @Nullable RecentRow rowBeforeWrite,
+      RecentRow rowAfterWrite,
+      int addedTimestampCount,
+      JiffiesWidth width) {
     int old = 0;
     if (rowBeforeWrite != null) {
-      while (old < rowAfterWrite.stamps() && width.since(rowAfterWrite.stamp(old), rowBeforeWrite.lastSeen()) <= 0) {
+      while (old < rowAfterWrite.stamps()
+          && width.since(rowAfterWrite.stamp(old), rowBeforeWrite.lastSeen()) <= 0) {
         old++;
       }
     }
@@ -77,7 +81,8 @@ final class RecentWriteVerifier {
       return new RowVerificationResult(null, 0);
     }
     int writtenStamps = Math.min(rowAfterWrite.stamps(), old + addedTimestampCount);
-    return new RowVerificationResult(keepOnlyOldestTimestamps(rowAfterWrite, writtenStamps), writtenStamps);
+    return new RowVerificationResult(
+        keepOnlyOldestTimestamps(rowAfterWrite, writtenStamps), writtenStamps);
   }
 
   /**

@@ -113,7 +113,9 @@ class RecentReadinessTest extends RecentSinkFixture {
     Path setting = Files.createDirectories(sysctls.resolve("ipv4/conf/all")).resolve("forwarding");
     Files.writeString(setting, "0\n");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
-    assertThat(check.presenceOfIpForwardingAndNatRules()).as("T is not the table of a farm").isEmpty();
+    assertThat(check.presenceOfIpForwardingAndNatRules())
+        .as("T is not the table of a farm")
+        .isEmpty();
 
     kernel.createTable("_web_0x200_sessions");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);

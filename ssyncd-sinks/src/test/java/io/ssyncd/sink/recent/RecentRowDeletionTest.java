@@ -51,7 +51,8 @@ class RecentRowDeletionTest extends RecentSinkFixture {
   @EnumSource(
       value = RecentWriteFormat.class,
       names = {"STOCK", "RESTORE"})
-  void rewritesIdleRowWhenLeaderCorrectsItsTimestampBackwards(RecentWriteFormat command) throws Exception {
+  void rewritesIdleRowWhenLeaderCorrectsItsTimestampBackwards(RecentWriteFormat command)
+      throws Exception {
     setUpKernel(command, List.of());
     for (int i = 1; i <= 2; i++) {
       replicateEntry("T", v4(i), 5000);

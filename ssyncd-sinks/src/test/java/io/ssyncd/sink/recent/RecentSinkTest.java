@@ -98,7 +98,8 @@ class RecentSinkTest extends RecentSinkFixture {
   /** The warning must clear without another write, because a follower may not write for months. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void missingTableWarningEndsWhenTableAppearsOrHasNoReplicatedEntries(boolean cleared) throws Exception {
+  void missingTableWarningEndsWhenTableAppearsOrHasNoReplicatedEntries(boolean cleared)
+      throws Exception {
     replicateEntry("NoRule", v4(1), 5000);
     ScopeReport missing = write().get(0);
     assertThat(missing.complete()).isFalse();

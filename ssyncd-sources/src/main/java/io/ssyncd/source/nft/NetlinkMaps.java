@@ -200,7 +200,11 @@ final class NetlinkMaps implements NftMaps {
     appendElementMessages(DELETE_ELEMENTS, 0, name, delete, key -> NftElementCodec.write(out, key));
     int create = NetlinkRequestBuilder.CREATE | NetlinkRequestBuilder.EXCLUSIVE;
     appendElementMessages(
-        NEW_ELEMENTS, create, name, add, element -> appendElementToRequestIfUnexpired(map, element));
+        NEW_ELEMENTS,
+        create,
+        name,
+        add,
+        element -> appendElementToRequestIfUnexpired(map, element));
     if (out.lastSequenceNumber() == out.firstSequenceNumber()) {
       return List.of();
     }

@@ -221,12 +221,14 @@ final class NetlinkSocket implements Closeable {
    * Returns whether the last response is complete.
    */
   private static boolean dispatchResponses(
-      ByteBuffer datagram, int firstSequenceNumber, int lastSequenceNumber, ResponseHandler handler) throws IOException {
+      ByteBuffer datagram, int firstSequenceNumber, int lastSequenceNumber, ResponseHandler handler)
+      throws IOException {
     NetlinkMessages messages = new NetlinkMessages(datagram);
     boolean complete = false;
     while (messages.next()) {
       // Compare by subtraction, because sequence numbers wrap around.
-      if (messages.sequence() - firstSequenceNumber >= 0 && messages.sequence() - lastSequenceNumber <= 0) {
+      if (messages.sequence() - firstSequenceNumber >= 0
+          && messages.sequence() - lastSequenceNumber <= 0) {
         complete |= messages.isEndOfResponse() && messages.sequence() == lastSequenceNumber;
         handler.onMessage(messages);
       }
@@ -321,7 +323,8 @@ final class NetlinkSocket implements Closeable {
 
   private static int requireSuccess(String systemCallName, long result) throws IOException {
     if (result < 0) {
-      throw new IOException("the netlink call " + systemCallName + " failed: " + describeErrno(lastErrno()));
+      throw new IOException(
+          "the netlink call " + systemCallName + " failed: " + describeErrno(lastErrno()));
     }
     return (int) result;
   }

@@ -66,7 +66,8 @@ final class NftElementCodec {
                 NftElementLimits.readNameIfExpressionLimitsTraffic(from.nestedAttributes())
                     .isPresent();
         case EXPRESSIONS ->
-            limit |= NftElementLimits.findTrafficLimitExpression(from.nestedAttributes()).isPresent();
+            limit |=
+                NftElementLimits.findTrafficLimitExpression(from.nestedAttributes()).isPresent();
         default -> {
           // Ignore all remaining attributes of the element, such as its comment, because they are
           // not replicated.

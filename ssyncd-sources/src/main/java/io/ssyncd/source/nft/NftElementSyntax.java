@@ -82,7 +82,9 @@ final class NftElementSyntax {
     List<String> right = colon < 0 ? List.of() : words.subList(colon + 1, words.size());
     // Skip the catch-all element and elements with a limit, because they do not bind a client to a
     // backend.
-    if (!left.isEmpty() && !left.get(0).equals("*") && NftElementLimits.findTrafficLimitExpression(left).isEmpty()) {
+    if (!left.isEmpty()
+        && !left.get(0).equals("*")
+        && NftElementLimits.findTrafficLimitExpression(left).isEmpty()) {
       long expires = parseDurationAfterKeywordMs(left, "expires");
       consumer.accept(
           new Element(

@@ -160,7 +160,8 @@ final class NftMapTracker {
    */
   synchronized void scheduleExpiryCheck(long nowNanos, long lastCheckDurationNanos) {
     nextExpiryCheckNanos =
-        nowNanos + Math.max(TimeUnit.MILLISECONDS.toNanos(lifetimeMs / 4), 10 * lastCheckDurationNanos);
+        nowNanos
+            + Math.max(TimeUnit.MILLISECONDS.toNanos(lifetimeMs / 4), 10 * lastCheckDurationNanos);
   }
 
   /**
@@ -237,7 +238,8 @@ final class NftMapTracker {
     }
     long unreportedMs = Math.abs(known.expiryMs(index) - known.reportedExpiryMs(index));
     return unreportedMs > EXPIRY_TOLERANCE_MS
-        && (!moved && !earlier || unreportedMs > minExpiryExtensionToReplicateMs(toEntry(element, expiryMs)));
+        && (!moved && !earlier
+            || unreportedMs > minExpiryExtensionToReplicateMs(toEntry(element, expiryMs)));
   }
 
   /**

@@ -11,7 +11,8 @@ import java.util.Set;
  * @param hasIpv4DnatRule whether an active rule translates the destination of IPv4 packets
  * @param hasIpv6DnatRule whether an active rule translates the destination of IPv6 packets
  * @param backends the DNAT target addresses; empty if any of them is unknown
- * @param hasSnatRule whether an active rule translates the source address, as {@code masquerade} does
+ * @param hasSnatRule whether an active rule translates the source address, as {@code masquerade}
+ *     does
  * @param emptyDnatChains the chains of type nat at the prerouting hook that contain no rule
  */
 public record TableRules(

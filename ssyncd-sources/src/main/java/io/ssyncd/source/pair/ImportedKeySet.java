@@ -32,8 +32,8 @@ final class ImportedKeySet {
    * Remembers the key of an imported record. Returns true if the key was new and there was capacity
    * for it.
    *
-   * @param connectionNumber the sequence number of the connection on which the legacy
-   *     master sent the key
+   * @param connectionNumber the sequence number of the connection on which the legacy master sent
+   *     the key
    */
   boolean add(SessionKey key, int connectionNumber) {
     if (lastConnectionByKey.size() >= capacity && !lastConnectionByKey.containsKey(key)) {

@@ -74,7 +74,8 @@ final class PoundSessionImporter {
       return null;
     }
     boolean moved =
-        importedSession.backend() != replicatedSession.backend() || !importedSession.address().equals(replicatedSession.address());
+        importedSession.backend() != replicatedSession.backend()
+            || !importedSession.address().equals(replicatedSession.address());
     if (!moved && newer < options.thinning().intervalMs(ttlMs)) {
       counters.thinned++;
       return null;

@@ -156,7 +156,10 @@ final class DumpEndDetector {
     }
     step = DumpPhase.DONE;
     return new Dump(
-        generation, drained ? Dump.End.MARKER : Dump.End.QUIET, determineWhetherPoundSendsEvents(), nowNanos);
+        generation,
+        drained ? Dump.End.MARKER : Dump.End.QUIET,
+        determineWhetherPoundSendsEvents(),
+        nowNanos);
   }
 
   private void sendEndMarkerOncePoundHasReadRequest(long nowNanos, DumpSocket socket)

@@ -56,7 +56,9 @@ final class FarmConfigCache {
   void save(PeerProcess poundParentProcess, PoundFarm loadedConfig) {
     try {
       String text =
-          buildHeaderIdentifyingProcess(poundParentProcess) + "\n" + loadedConfig.configLinesAffectingSessions();
+          buildHeaderIdentifyingProcess(poundParentProcess)
+              + "\n"
+              + loadedConfig.configLinesAffectingSessions();
       writePrivateFile(cacheFilePath(), text.getBytes(StandardCharsets.ISO_8859_1));
     } catch (IOException e) {
       log.warn(
@@ -84,7 +86,8 @@ final class FarmConfigCache {
     return directory.resolve(farm + ".cfg");
   }
 
-  private static String buildHeaderIdentifyingProcess(PeerProcess poundParentProcess) throws IOException {
+  private static String buildHeaderIdentifyingProcess(PeerProcess poundParentProcess)
+      throws IOException {
     String boot = Files.readString(BOOT_ID_FILE, StandardCharsets.US_ASCII).strip();
     return "# " + boot + " " + poundParentProcess.pid() + " " + poundParentProcess.startTicks();
   }

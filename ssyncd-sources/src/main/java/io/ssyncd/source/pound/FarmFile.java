@@ -245,7 +245,9 @@ public final class FarmFile {
       return new Description(null, Reason.NO_CONFIGURATION, text);
     }
     return new Description(
-        null, Reason.CONFIGURATION_NEWER_THAN_PROCESS, describeConfigChangedAfterPoundReadIt(path.get(), peer));
+        null,
+        Reason.CONFIGURATION_NEWER_THAN_PROCESS,
+        describeConfigChangedAfterPoundReadIt(path.get(), peer));
   }
 
   /**

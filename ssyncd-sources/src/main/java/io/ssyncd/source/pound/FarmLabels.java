@@ -113,8 +113,7 @@ final class FarmLabels {
     Map<ServiceKey, List<CandidateServiceForStableId>> owners = new HashMap<>();
     for (PoundServiceIdentity names : services) {
       ServiceWithStableIds service = new ServiceWithStableIds(names, serviceConfig(config, names));
-      int number =
-          equal.merge(names.port() + " " + names.combinedIdentityText(), 1, Integer::sum);
+      int number = equal.merge(names.port() + " " + names.combinedIdentityText(), 1, Integer::sum);
       backendsByPort
           .computeIfAbsent(service.port, p -> new HashSet<>())
           .addAll(service.backendPositions.keySet());

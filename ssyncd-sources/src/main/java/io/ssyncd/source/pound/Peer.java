@@ -32,7 +32,8 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
    *     unreadable, and the file's modification time is used instead.
    * @throws LinkException if the process runs as an untrusted user or has exited
    */
-  static Peer identifyPoundProcess(PoundSocket socket, Path socketPath, PoundUserCheck userCheck) throws IOException {
+  static Peer identifyPoundProcess(PoundSocket socket, Path socketPath, PoundUserCheck userCheck)
+      throws IOException {
     Credentials credentials = socket.peerCredentials();
     int uid = credentials.getUid();
     if (!userCheck.isTrustedUid(uid)) {
@@ -48,7 +49,8 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
     }
     int pid = credentials.getPid();
     if (pid == 0) {
-      long socketModifiedMs = Files.getLastModifiedTime(socketPath, LinkOption.NOFOLLOW_LINKS).toMillis();
+      long socketModifiedMs =
+          Files.getLastModifiedTime(socketPath, LinkOption.NOFOLLOW_LINKS).toMillis();
       return new Peer(
           new PeerProcess(0, UNKNOWN_PROCESS_COUNTER.incrementAndGet()), uid, socketModifiedMs);
     }

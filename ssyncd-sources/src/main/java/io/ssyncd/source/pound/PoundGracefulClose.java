@@ -76,8 +76,8 @@ final class PoundGracefulClose {
     }
   }
 
-  private void stopPoundEventsUsingSecondConnection(PoundSocket connectionToClose, PoundSocket secondConnection)
-      throws IOException {
+  private void stopPoundEventsUsingSecondConnection(
+      PoundSocket connectionToClose, PoundSocket secondConnection) throws IOException {
     ByteBuffer marker = ByteBuffer.allocateDirect(FrameEncoder.MAX_FRAME);
     FrameEncoder.marker(config.farm(), marker);
     marker.flip();

@@ -31,8 +31,8 @@ interface PoundLinkListener {
   /**
    * Called on the link's executor when a dump is complete.
    *
-   * @param sessionsMissingFromDump the sessions that this Pound process held earlier but no longer has; they were
-   *     removed from the {@link Mirror}
+   * @param sessionsMissingFromDump the sessions that this Pound process held earlier but no longer
+   *     has; they were removed from the {@link Mirror}
    */
   default void onDumpComplete(Dump dump, List<Mirrored> sessionsMissingFromDump) {}
 }

@@ -36,9 +36,9 @@ record PoundServiceIdentity(
    * A string that identifies a service, and whose hash can serve as the service's stable ID
    * (label).
    *
-   * @param unnamedServiceTakesPrecedence true if the string describes a named service by its request
-   *     matching rules, such as URL patterns. If an unnamed service has the same rules, the stable
-   *     ID refers to the unnamed service instead.
+   * @param unnamedServiceTakesPrecedence true if the string describes a named service by its
+   *     request matching rules, such as URL patterns. If an unnamed service has the same rules, the
+   *     stable ID refers to the unnamed service instead.
    */
   record StableIdCandidate(String text, boolean unnamedServiceTakesPrecedence) {
     static StableIdCandidate ofNormalPrecedence(String text) {
@@ -60,8 +60,7 @@ record PoundServiceIdentity(
    * because replicated records contain their hashes.
    *
    * @param ordinalAmongIdenticalServices distinguishes services on one port that have the same
-   *     {@link #combinedIdentityText}: 1 for the first such service, 2 for the second,
-   *     and so on
+   *     {@link #combinedIdentityText}: 1 for the first such service, 2 for the second, and so on
    */
   List<StableIdCandidate> stableIdCandidates(int ordinalAmongIdenticalServices) {
     List<StableIdCandidate> texts = new ArrayList<>();

@@ -141,7 +141,8 @@ public final class PoundSource implements SessionSource {
       current = standby;
     }
     if (current != null) {
-      PoundKeyScheme now = selectKeyScheme(current.standbyIngestQueue().allMembersSupportServiceLabels());
+      PoundKeyScheme now =
+          selectKeyScheme(current.standbyIngestQueue().allMembersSupportServiceLabels());
       synchronized (lock) {
         current.setKeyScheme(now);
       }

@@ -103,9 +103,9 @@ final class SessionChangePublisher {
    * all of Pound's sessions with the replicated state.
    *
    * @param newKeyScheme converts Pound's session keys to the keys of replicated sessions
-   * @return a token with which the caller can later check that {@link #setIngestQueueAndResetPublishing} has
-   *     not been called; null if replication is stopped, the ingest queue is full or Pound was
-   *     restarted
+   * @return a token with which the caller can later check that {@link
+   *     #setIngestQueueAndResetPublishing} has not been called; null if replication is stopped, the
+   *     ingest queue is full or Pound was restarted
    */
   @Nullable Long startPublishingAndReturnRunId(PoundKeyScheme newKeyScheme) {
     if (state != State.WAITING && state != State.REPORTING) {

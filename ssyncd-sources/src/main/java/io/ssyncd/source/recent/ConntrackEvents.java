@@ -164,7 +164,8 @@ final class ConntrackEvents {
       }
     }
 
-    private synchronized boolean setCurrentProcessAndCheckNotStopping(ConntrackProcess startedProcess) {
+    private synchronized boolean setCurrentProcessAndCheckNotStopping(
+        ConntrackProcess startedProcess) {
       current = startedProcess;
       return !stopRequested;
     }

@@ -45,7 +45,9 @@ public final class RecentSource implements SessionSource {
     this.newFlows = new ConntrackEvents(tables.config().conntrack(), health);
     this.conntrackCheck =
         new MissingConntrackEventsCheck(
-            newFlows::isRunningButHasNeverReportedEvent, health, MissingConntrackEventsCheck.EVENTS_SYSCTL);
+            newFlows::isRunningButHasNeverReportedEvent,
+            health,
+            MissingConntrackEventsCheck.EVENTS_SYSCTL);
   }
 
   @Override

@@ -25,7 +25,10 @@ class PeerProcessTest {
     ProcessHandle self = ProcessHandle.current();
     Instant start = self.info().startInstant().orElseThrow();
     long configured =
-        PeerProcess.findRunning(self.pid()).orElseThrow().estimateWhenPoundReadConfigMs().orElseThrow();
+        PeerProcess.findRunning(self.pid())
+            .orElseThrow()
+            .estimateWhenPoundReadConfigMs()
+            .orElseThrow();
     // Allow about one second, because the JDK truncates the boot time to whole seconds.
     assertThat(configured).isBetween(start.toEpochMilli() - 1100, start.toEpochMilli() + 1100);
   }
@@ -49,7 +52,10 @@ class PeerProcessTest {
     try {
       PeerProcess parent = PeerProcess.findRunning(monitor.pid()).orElseThrow();
       org.awaitility.Awaitility.await()
-          .until(() -> System.currentTimeMillis() - parent.estimateWhenPoundReadConfigMs().orElseThrow() > 100);
+          .until(
+              () ->
+                  System.currentTimeMillis() - parent.estimateWhenPoundReadConfigMs().orElseThrow()
+                      > 100);
       monitor.getOutputStream().write('\n');
       monitor.getOutputStream().flush();
       assertThat(monitor.getInputStream().read()).isPositive();

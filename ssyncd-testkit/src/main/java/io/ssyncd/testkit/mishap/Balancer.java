@@ -55,7 +55,11 @@ final class Balancer implements AutoCloseable {
         new KeepalivedProcess(namespace, directory.resolve("keepalived"))
             .configure(
                 KeepalivedConfig.installScriptsAndBuildConfig(
-                    setup.distribution(), setup.promotionGateMode(), number, directory, daemon.processName()));
+                    setup.distribution(),
+                    setup.promotionGateMode(),
+                    number,
+                    directory,
+                    daemon.processName()));
     Path pounds = Files.createDirectories(directory.resolve("pound"));
     this.pound =
         setup.useRealPound()

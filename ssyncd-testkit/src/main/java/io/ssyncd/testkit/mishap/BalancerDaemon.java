@@ -166,7 +166,8 @@ final class BalancerDaemon {
       return reply.exitCode() == 0
           ? Optional.empty()
           : Optional.of(
-              "%s on %s exited %d: %s".formatted(commandName, name, reply.exitCode(), reply.error()));
+              "%s on %s exited %d: %s"
+                  .formatted(commandName, name, reply.exitCode(), reply.error()));
     } catch (IOException e) {
       return Optional.of(
           "%s on %s got no response: %s".formatted(commandName, name, e.getMessage()));

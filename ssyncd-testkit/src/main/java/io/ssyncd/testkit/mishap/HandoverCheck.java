@@ -94,10 +94,12 @@ final class HandoverCheck {
   }
 
   private void checkVipMoves(Balancer formerLeader, List<Balancer> newVipHolders, Round round) {
-    String path = formerLeader + newVipHolders.stream().map(each -> ">" + each).collect(Collectors.joining());
+    String path =
+        formerLeader + newVipHolders.stream().map(each -> ">" + each).collect(Collectors.joining());
     vipPaths.add(path);
     round.addNote("VIP " + path);
-    if (handover.isPlanned() && (newVipHolders.size() != 1 || newVipHolders.contains(formerLeader))) {
+    if (handover.isPlanned()
+        && (newVipHolders.size() != 1 || newVipHolders.contains(formerLeader))) {
       round.fail("The VIP did not move directly to the new leader: " + path + ".");
     }
   }

@@ -24,7 +24,11 @@ record Mishap(String name, boolean lastsUntilUndone, FaultAction apply, FaultAct
    *     {@code balancer} is the leader
    * @param reportNoteConsumer receives remarks for the report, such as a refused command
    */
-  record Target(MishapTestbed testbed, Balancer balancer, Balancer peer, Consumer<String> reportNoteConsumer) {
+  record Target(
+      MishapTestbed testbed,
+      Balancer balancer,
+      Balancer peer,
+      Consumer<String> reportNoteConsumer) {
     BalancerDaemon daemon() {
       return balancer.daemon();
     }

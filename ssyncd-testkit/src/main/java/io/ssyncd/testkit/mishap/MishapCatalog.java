@@ -124,7 +124,8 @@ final class MishapCatalog {
             "pound-deaf",
             target -> stopPoundFromSendingSessionEvents(target, true),
             target -> target.pound().restart()),
-        selfHealingFault("pound-socket-probed", target -> stopPoundFromSendingSessionEvents(target, false)),
+        selfHealingFault(
+            "pound-socket-probed", target -> stopPoundFromSendingSessionEvents(target, false)),
         selfHealingFault("pound-cfg-touched", restoreConfig),
         persistentFault(
             "pound-cfg-edited",
@@ -155,11 +156,11 @@ final class MishapCatalog {
    * Stops Pound from sending session events to ssyncd, by opening and closing a second connection
    * to Pound's session socket.
    *
-   * @param requestDumpWithoutReading whether to also request a session dump and leave it unread, as a killed
-   *     daemon would. Pound then sends no session events until it is restarted.
+   * @param requestDumpWithoutReading whether to also request a session dump and leave it unread, as
+   *     a killed daemon would. Pound then sends no session events until it is restarted.
    */
-  private static void stopPoundFromSendingSessionEvents(Mishap.Target target, boolean requestDumpWithoutReading)
-      throws IOException {
+  private static void stopPoundFromSendingSessionEvents(
+      Mishap.Target target, boolean requestDumpWithoutReading) throws IOException {
     if (target.pound().worker().isEmpty()) {
       return;
     }

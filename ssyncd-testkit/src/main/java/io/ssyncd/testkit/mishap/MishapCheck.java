@@ -122,8 +122,8 @@ final class MishapCheck {
    *
    * @return the balancer that was powered off, if any
    */
-  private Optional<Balancer> testFailoverIfAnyMemberReportsHealthy(MishapTestbed testbed, Round round)
-      throws IOException, InterruptedException {
+  private Optional<Balancer> testFailoverIfAnyMemberReportsHealthy(
+      MishapTestbed testbed, Round round) throws IOException, InterruptedException {
     List<CompletableFuture<Status>> responses = testbed.requestStatuses();
     Optional<Status> healthy = firstHealthy(responses);
     Optional<Balancer> killed = Optional.empty();

@@ -159,7 +159,8 @@ final class MishapClientTraffic implements AutoCloseable {
   void startNewClients(int clientsPerSecond) throws IOException, InterruptedException {
     for (FarmKind kind : FarmKind.values()) {
       boolean limited = kind == FarmKind.RECENT;
-      int rate = limited ? Math.min(clientsPerSecond, NEW_RECENT_CLIENTS_PER_SECOND) : clientsPerSecond;
+      int rate =
+          limited ? Math.min(clientsPerSecond, NEW_RECENT_CLIENTS_PER_SECOND) : clientsPerSecond;
       AtomicInteger count = new AtomicInteger();
       arrivals.add(
           schedulePeriodicallyInClientNamespace(

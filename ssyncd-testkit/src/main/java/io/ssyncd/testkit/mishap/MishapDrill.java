@@ -171,6 +171,9 @@ public final class MishapDrill {
                     options.writeCost().name().toLowerCase(Locale.ROOT)),
             (testbed, round) ->
                 FalseAlarmCheck.run(
-                    Duration.ofMinutes(options.minutes()), options.sessionsPerSecond(), testbed, round));
+                    Duration.ofMinutes(options.minutes()),
+                    options.sessionsPerSecond(),
+                    testbed,
+                    round));
   }
 }

@@ -51,7 +51,8 @@ final class MishapRoundRunner implements AutoCloseable {
       round.failAndRequestNewCluster("The round could not be completed: " + e);
     }
     round.print(
-        testbed, "Replay: scripts/mishap-drill " + replayArguments + " --gate " + setup.promotionGateMode());
+        testbed,
+        "Replay: scripts/mishap-drill " + replayArguments + " --gate " + setup.promotionGateMode());
     if (round.failed()) {
       failures.add(round.summary());
     }

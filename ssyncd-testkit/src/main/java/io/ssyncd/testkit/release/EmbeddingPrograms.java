@@ -42,7 +42,10 @@ final class EmbeddingPrograms {
    * @throws AssertionError with the output of the compiler or program that failed
    */
   static void checkCompatibility(
-      Path directory, Distribution oldRelease, Distribution newRelease, boolean oldReleaseSupportsPlugIns)
+      Path directory,
+      Distribution oldRelease,
+      Distribution newRelease,
+      boolean oldReleaseSupportsPlugIns)
       throws IOException {
     EmbeddingPrograms programs =
         new EmbeddingPrograms(
@@ -53,7 +56,8 @@ final class EmbeddingPrograms {
     System.out.println("upgrade-drill: programs written for the old release run with the new one");
   }
 
-  private Path compileProgramsAgainst(Distribution release, String outputDirectoryName) throws IOException {
+  private Path compileProgramsAgainst(Distribution release, String outputDirectoryName)
+      throws IOException {
     Path classes = Files.createDirectory(directory.resolve(outputDirectoryName));
     String javac = Path.of(System.getProperty("java.home"), "bin", "javac").toString();
     List<String> command = new ArrayList<>(List.of(javac, "-J-XX:TieredStopAtLevel=1"));

@@ -45,7 +45,8 @@ final class FileSetWorkload implements Workload {
         leader, newRequest("files-restore").put("number", first), versions.firstEntry().getValue());
   }
 
-  private void publish(DaemonMember leader, ObjectNode request, SortedMap<String, String> expectedFiles) {
+  private void publish(
+      DaemonMember leader, ObjectNode request, SortedMap<String, String> expectedFiles) {
     JsonNode version =
         TestbedRequests.sendExpectingSuccess(leader, request.put("set", ReleaseTestbed.FILE_SET))
             .result();

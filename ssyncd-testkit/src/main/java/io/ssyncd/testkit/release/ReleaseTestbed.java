@@ -237,7 +237,8 @@ public final class ReleaseTestbed implements AutoCloseable {
         .awaitThat(
             member.name() + " accepts leadership",
             () ->
-                TestbedRequests.send(member, newRequest("switch").put("to", "master")).exitCode() == 0);
+                TestbedRequests.send(member, newRequest("switch").put("to", "master")).exitCode()
+                    == 0);
     cluster().awaitThat(member.name() + " collects", () -> cluster().awaitLeader() == member);
   }
 

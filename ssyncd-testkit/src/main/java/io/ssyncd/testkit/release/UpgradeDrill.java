@@ -198,7 +198,9 @@ public final class UpgradeDrill implements AutoCloseable {
     changeRecordsAndDataset(leader);
     cluster.awaitThat(
         CLIENTS_PER_STEP + " clients of " + leader.name() + " are acknowledged",
-        () -> sessions.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader)) >= CLIENTS_PER_STEP);
+        () ->
+            sessions.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader))
+                >= CLIENTS_PER_STEP);
     clients.stop();
     // Change the file set only after the clients have stopped. File replication yields the CPU to
     // session traffic, and would be very slow on a busy machine.
@@ -241,7 +243,8 @@ public final class UpgradeDrill implements AutoCloseable {
     verifyReplicatedDataOnAllMembers(leader, "restored the old release's backups");
   }
 
-  private void verifyReplicatedDataOnAllMembers(DaemonMember leader, String completedStepDescription) {
+  private void verifyReplicatedDataOnAllMembers(
+      DaemonMember leader, String completedStepDescription) {
     cluster.awaitConvergence();
     workloads.forEach(workload -> workload.verify(leader));
     ControlCall.Reply digests =

@@ -138,7 +138,10 @@ public final class TestSummary {
         classes.stream()
             .sorted(Comparator.comparingDouble(TestClassDuration::seconds).reversed())
             .limit(SLOWEST_CLASSES)
-            .map(c -> String.format(Locale.ROOT, "%7.1f s  %-14s  %s", c.seconds, c.module, c.className))
+            .map(
+                c ->
+                    String.format(
+                        Locale.ROOT, "%7.1f s  %-14s  %s", c.seconds, c.module, c.className))
             .toList());
     appendSection(out, "Unreadable reports, so the totals are incomplete", unreadable);
     appendSection(out, "Failed tests", failed);

@@ -40,7 +40,8 @@ class DigestTest {
 
       ExternalCommand.Result text = follower.runCtl("digest").assertSuccess();
       assertThat(text.stdout()).contains("lb1").contains("lb2").contains("lb3").contains("http");
-      JsonNode report = JSON.readTree(leader.runCtl("-o", "json", "digest").assertSuccess().stdout());
+      JsonNode report =
+          JSON.readTree(leader.runCtl("-o", "json", "digest").assertSuccess().stdout());
       assertThat(report.path("version").asInt()).isEqualTo(1);
       assertThat(report.path("result").asText()).isEqualTo("equal");
       assertThat(report.path("members")).hasSize(3);
@@ -51,7 +52,8 @@ class DigestTest {
       // its restart.
       other.kill();
       cluster.awaitThat(
-          "the dead one is named", () -> follower.runCtl("digest").stdout().contains("unreachable"));
+          "the dead one is named",
+          () -> follower.runCtl("digest").stdout().contains("unreachable"));
       assertThat(follower.runCtl("digest").exitCode()).isEqualTo(75);
       other.start();
       cluster.awaitThat("all are equal again", () -> follower.runCtl("digest").exitCode() == 0);

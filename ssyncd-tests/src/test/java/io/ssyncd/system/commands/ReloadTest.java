@@ -55,7 +55,8 @@ class ReloadTest {
                 + "\" }\nhttp.thinning.fraction = 10\npromotion.deadline = 7 s");
         ExternalCommand.Result result = each.runCtl("-o", "json", "reload").assertSuccess();
         JsonSchema.of("reload").assertValid(new ObjectMapper().readTree(result.stdout()));
-        assertThat(result.stdout()).contains("hooks.any", "http.farms.f2", "http.thinning.fraction");
+        assertThat(result.stdout())
+            .contains("hooks.any", "http.farms.f2", "http.thinning.fraction");
         assertThat(each.runCtl("reload").assertSuccess().stdout())
             .startsWith("needs a restart: promotion.deadline\n");
       }

@@ -78,7 +78,8 @@ abstract class DatasetTestDisk {
    */
   final Set<String> contents(Path directory) {
     String sums = "cd \"$0\" && find . -type f -exec sha256sum {} +";
-    return new TreeSet<>(host.run("sh", "-c", sums, directory.toString()).stdout().lines().toList());
+    return new TreeSet<>(
+        host.run("sh", "-c", sums, directory.toString()).stdout().lines().toList());
   }
 
   /** Runs a shell command in the root directory of this file system. */

@@ -44,7 +44,8 @@ final class ZfsDisk extends DatasetTestDisk {
    * no {@code .zfs} directory.
    */
   private Set<String> readViaClone(String name, String snapshot) {
-    if (runShell("zfs clone tank/copies/%s@%s tank/look".formatted(name, snapshot)).exitCode() != 0) {
+    if (runShell("zfs clone tank/copies/%s@%s tank/look".formatted(name, snapshot)).exitCode()
+        != 0) {
       return Set.of();
     }
     runShell("zfs clone tank/copies/%s/child@%s tank/look/child".formatted(name, snapshot));

@@ -110,7 +110,8 @@ class KillRoundsTest extends LoadedClusterFixture {
   private void killBothFollowers(DaemonMember leader) {
     List<DaemonMember> followers = cluster.followers();
     followers.get(0).simulatePowerLoss();
-    awaitMoreAcknowledged(leader, acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader)));
+    awaitMoreAcknowledged(
+        leader, acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader)));
     followers.get(1).simulatePowerLoss();
     cluster.await(
         "the leader says that it is alone and does not ingest",

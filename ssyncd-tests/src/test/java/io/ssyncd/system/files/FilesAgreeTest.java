@@ -105,7 +105,8 @@ class FilesAgreeTest {
     ExternalCommand.Result dry = sets.publish(members.get(0), "--dry-run", "--from", from);
     assertThat(dry.assertSuccess().stdout()).contains("\"result\":\"dry-run\"");
     sets.scriptControl(members.get(1)).setFlag("refuses");
-    assertThat(sets.publish(members.get(0), "--dry-run", "--from", from).exitCode()).isEqualTo(REFUSED);
+    assertThat(sets.publish(members.get(0), "--dry-run", "--from", from).exitCode())
+        .isEqualTo(REFUSED);
     sets.scriptControl(members.get(1)).clearFlag("refuses");
     assertThat(members).allMatch(member -> sets.readFile(member, "main").equals(first));
   }
@@ -220,7 +221,8 @@ class FilesAgreeTest {
     assertThat(status.exitCode()).isEqualTo(1);
     assertThat(status.stdout().replaceAll("\\s+", " "))
         .contains("on " + loser.name() + ", the edit of main ", "/.ssyncd/aside/");
-    assertThat(vipHolder.runCtl("files", "dismiss", FileSetTestCluster.SET).assertSuccess().stdout())
+    assertThat(
+            vipHolder.runCtl("files", "dismiss", FileSetTestCluster.SET).assertSuccess().stdout())
         .contains(loser.name() + ": 1 copy dismissed");
     sets.cluster.awaitThat(
         "none reports it",

@@ -91,7 +91,8 @@ class FilesFaultTest {
     "other, checks",
     "other, reloads"
   })
-  void convergesAfterMemberIsKilledDuringValidationOrReload(String role, String step) throws Exception {
+  void convergesAfterMemberIsKilledDuringValidationOrReload(String role, String step)
+      throws Exception {
     DaemonMember author = memberWithRole("author");
     DaemonMember victim = memberWithRole(role);
     sets.scriptControl(victim).setFlag("hold-" + step);

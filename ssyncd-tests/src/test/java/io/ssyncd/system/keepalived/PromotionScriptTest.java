@@ -109,10 +109,12 @@ class PromotionScriptTest {
       // The legacy commands for a single xt_recent table must still print the legacy output.
       assertThat(second.runCtl("show", "recent").assertSuccess().stdout())
           .startsWith("# T4\n src: " + ENTRY + "ttl: ");
-      assertThat(second.runCtl("count", "recent").assertSuccess().stdout()).isEqualTo("# T4: 1\n\n");
+      assertThat(second.runCtl("count", "recent").assertSuccess().stdout())
+          .isEqualTo("# T4: 1\n\n");
       assertThat(second.runCtl("write", "recent", "table", "T4").assertSuccess().stdout())
           .isEqualTo("writing datarecent data written correclty\n");
-      assertThat(second.runCtl("clear", "recent", "table", "T4").assertSuccess().stdout()).isEmpty();
+      assertThat(second.runCtl("clear", "recent", "table", "T4").assertSuccess().stdout())
+          .isEmpty();
       assertThat(
               Files.readString(network.namespaces().get(1).recentTablesDirectory().resolve("T4")))
           .isEmpty();

@@ -133,7 +133,8 @@ class ChangingMembersTest {
     String table = queried.runCtl("members").assertSuccess().stdout();
     assertThat(table.lines()).hasSize(5).allSatisfy(line -> assertThat(line).hasSizeLessThan(81));
     assertThat(table).contains("MEMBER").contains("leader").contains("lb4");
-    JsonNode members = JSON.readTree(queried.runCtl("-o", "json", "members").assertSuccess().stdout());
+    JsonNode members =
+        JSON.readTree(queried.runCtl("-o", "json", "members").assertSuccess().stdout());
     assertThat(members.path("version").asInt()).isEqualTo(1);
     assertThat(members.path("members")).hasSize(4);
   }

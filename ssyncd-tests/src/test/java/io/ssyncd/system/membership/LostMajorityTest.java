@@ -51,7 +51,9 @@ class LostMajorityTest {
         assertThat(status.path("warnings").findValuesAsText("code")).contains("no-quorum");
         leader.pound("f1").generateTraffic("meanwhile-", 50);
         var written = supplyAsync(() -> leader.runCtl("write", "http"));
-        assertThat(leader.runCtl("digest").exitCode()).as("a comparison has no barrier").isEqualTo(75);
+        assertThat(leader.runCtl("digest").exitCode())
+            .as("a comparison has no barrier")
+            .isEqualTo(75);
         assertThat(written.join().exitCode()).as("nor has a write").isEqualTo(75);
         assertThat(leader.status().orElseThrow().path("sessions").path("http").path("f1").asInt())
             .isEqualTo(100);

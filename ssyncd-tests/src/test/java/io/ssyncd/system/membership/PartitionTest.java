@@ -88,7 +88,9 @@ class PartitionTest {
     long before = acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(member));
     cluster.awaitThat(
         SOME + " more clients of " + member.name() + " acknowledged",
-        () -> acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(member)) >= before + SOME);
+        () ->
+            acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(member))
+                >= before + SOME);
   }
 
   private DaemonMember awaitSuccessor() {
@@ -99,7 +101,9 @@ class PartitionTest {
                 .filter(
                     one ->
                         isIngesting(one)
-                            && acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(one)) >= SOME)
+                            && acknowledged.countKeysWithPrefix(
+                                    clients.currentSessionKeyPrefix(one))
+                                >= SOME)
                 .findFirst());
   }
 
@@ -115,7 +119,8 @@ class PartitionTest {
     log.info(
         "cut off, the leader stopped ingesting after {} ms; the election time-out is 500 ms",
         (System.nanoTime() - cut) / 1_000_000);
-    cluster.awaitThat("it says that it has no quorum", () -> leader.runCtl("status").exitCode() == 2);
+    cluster.awaitThat(
+        "it says that it has no quorum", () -> leader.runCtl("status").exitCode() == 2);
     clients.stop(leader);
     leader.pound("f1").generateTraffic("alone-", SOME);
     DaemonMember successor = awaitSuccessor();

@@ -61,7 +61,10 @@ class QuorumTest {
 
       JsonNode written =
           JSON.readTree(
-              survivor.runCtl("-o", "json", "write", "--last-known", "http").assertSuccess().stdout());
+              survivor
+                  .runCtl("-o", "json", "write", "--last-known", "http")
+                  .assertSuccess()
+                  .stdout());
       assertThat(written.path("lastKnown").asBoolean()).isTrue();
       assertThat(written.path("stateAgeMs").asLong()).isPositive();
       assertThat(survivor.pound("f1").sessions()).isEqualTo(sessions);

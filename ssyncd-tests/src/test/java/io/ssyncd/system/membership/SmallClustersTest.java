@@ -46,7 +46,10 @@ class SmallClustersTest {
       assertThat(survivor.runCtl("write", "http").exitCode()).isEqualTo(75);
       JsonNode written =
           JSON.readTree(
-              survivor.runCtl("-o", "json", "write", "--last-known", "http").assertSuccess().stdout());
+              survivor
+                  .runCtl("-o", "json", "write", "--last-known", "http")
+                  .assertSuccess()
+                  .stdout());
       assertThat(written.path("lastKnown").asBoolean()).isTrue();
       assertThat(survivor.pound("f1").sessions()).isEqualTo(sessions);
       leader.start();

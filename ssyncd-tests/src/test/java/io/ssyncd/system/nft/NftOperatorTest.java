@@ -133,7 +133,8 @@ class NftOperatorTest {
       L4Farm.loadNftRules(network.namespaceOf(follower), NftExample.RULES);
     }
     for (DaemonMember member : cluster.members()) {
-      cluster.awaitThat(member.name() + " is healthy", () -> member.runCtl("health").exitCode() == 0);
+      cluster.awaitThat(
+          member.name() + " is healthy", () -> member.runCtl("health").exitCode() == 0);
     }
   }
 

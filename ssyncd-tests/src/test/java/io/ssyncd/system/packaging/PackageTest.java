@@ -76,7 +76,11 @@ class PackageTest {
       assertThat(hosts.responses()).containsExactly("web1", "web2", "web2");
       assertThat(hosts.vipHolders()).singleElement().isIn("lb2", "lb3");
       assertThat(
-              hosts.host("web1").run("busybox wget -qO- http://10.0.0.100/").assertSuccess().stdout())
+              hosts
+                  .host("web1")
+                  .run("busybox wget -qO- http://10.0.0.100/")
+                  .assertSuccess()
+                  .stdout())
           .isEqualTo("web1\n");
       for (String name : TutorialHosts.BALANCERS) {
         DebianHost balancer = hosts.host(name);

@@ -120,7 +120,8 @@ final class PackagedCluster implements AutoCloseable {
           (name, host) ->
               await(name + " hears its Pound")
                   .atMost(TIMEOUT)
-                  .until(() -> LINK_UP.matcher(host.run("ssyncdctl -o json status").stdout()).find()));
+                  .until(
+                      () -> LINK_UP.matcher(host.run("ssyncdctl -o json status").stdout()).find()));
     } else if (step.equals("Upgrade")) {
       moveVipToFirstHost();
     } else if (step.startsWith("From /opt")) {
@@ -248,7 +249,8 @@ final class PackagedCluster implements AutoCloseable {
     assertThat(host.run("systemctl is-enabled ssyncd").stdout()).isEqualTo("disabled\n");
     ExternalCommand.Result check = host.run("ssyncd --check");
     assertThat(check.exitCode()).isEqualTo(CONFIGURATION);
-    assertThat(check.stderr()).contains("/etc/ssyncd/ssyncd.conf", "ssyncd.node", "cluster.members");
+    assertThat(check.stderr())
+        .contains("/etc/ssyncd/ssyncd.conf", "ssyncd.node", "cluster.members");
   }
 
   /**

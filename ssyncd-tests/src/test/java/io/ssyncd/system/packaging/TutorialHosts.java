@@ -104,7 +104,8 @@ final class TutorialHosts implements AutoCloseable {
   /** Returns the balancers that hold the VIP. */
   List<String> vipHolders() {
     return BALANCERS.stream()
-        .filter(name -> host(name).run("hostname -I").assertSuccess().stdout().contains("10.0.0.100 "))
+        .filter(
+            name -> host(name).run("hostname -I").assertSuccess().stdout().contains("10.0.0.100 "))
         .toList();
   }
 

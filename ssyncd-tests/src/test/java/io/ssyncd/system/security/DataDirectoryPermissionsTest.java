@@ -36,7 +36,8 @@ class DataDirectoryPermissionsTest {
       Files.setAttribute(member.dataDirectory(), "unix:mode", 0755);
       Path log = dir.resolve("open.log");
       try (DaemonProcess daemon = DaemonProcess.start(UMASK, member.config(), Map.of(), log)) {
-        cluster.awaitThat("it leads", () -> member.runCtl("show", "mode").stdout().equals("master\n"));
+        cluster.awaitThat(
+            "it leads", () -> member.runCtl("show", "mode").stdout().equals("master\n"));
 
         assertThat(
                 ExternalCommand.run(

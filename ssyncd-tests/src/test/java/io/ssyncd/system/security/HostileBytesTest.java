@@ -108,7 +108,8 @@ class HostileBytesTest {
         random.nextBytes(noise);
         connections.add(connectAndSend(leader, noise));
       }
-      assertThat(leader.runCtl("start", "http", "f8").assertSuccess().stdout()).contains("http farm");
+      assertThat(leader.runCtl("start", "http", "f8").assertSuccess().stdout())
+          .contains("http farm");
       cluster.awaitConvergence();
       DaemonMember back = cluster.followers().get(0);
       back.kill();

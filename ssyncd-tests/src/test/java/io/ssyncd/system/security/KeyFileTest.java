@@ -56,7 +56,9 @@ class KeyFileTest {
       cluster.awaitSessions("f1", 2 * SESSIONS);
 
       Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
-      assertThat(checkConfig(next).stderr()).contains("ssyncd.cluster.key-file").contains("chmod 600");
+      assertThat(checkConfig(next).stderr())
+          .contains("ssyncd.cluster.key-file")
+          .contains("chmod 600");
       next.replaceInConfigFile("ssyncd.cluster.key-file", "# ");
       next.stop();
       next.start();

@@ -98,8 +98,11 @@ public final class SecretRedactor {
    * them.
    */
   static SecretRedactor createAlwaysHidingSecretKeys(
-      Predicate<SessionKey> isSecretKey, RecordJsonConverter converter, ControlClientCredentials credentials) {
-    return new SecretRedactor(isSecretKey, converter, credentials.canSeeSecrets(), /* reveal= */ false);
+      Predicate<SessionKey> isSecretKey,
+      RecordJsonConverter converter,
+      ControlClientCredentials credentials) {
+    return new SecretRedactor(
+        isSecretKey, converter, credentials.canSeeSecrets(), /* reveal= */ false);
   }
 
   /** Returns the record as JSON, with a hidden session key replaced by null. */

@@ -72,7 +72,8 @@ record ChangeFilter(
    * Returns whether a change to many records at once, such as a clear, matches this filter. The
    * filter's search term (a session key or client address) is ignored for such changes.
    *
-   * @param farmOrTableName the affected farm or table, or null if all records of the kind are affected
+   * @param farmOrTableName the affected farm or table, or null if all records of the kind are
+   *     affected
    */
   boolean matchesBulkChange(String operation, Kind changedKind, @Nullable String farmOrTableName) {
     return matchesOperation(operation) && matchesKindAndFarmOrTable(changedKind, farmOrTableName);

@@ -64,8 +64,7 @@ public final class PairModeWriteHandler implements ControlHandler {
     }
     boolean useLocalReplica = !writeRequest.lastKnown() && !node.status().quorum();
     WriteReport report =
-        node.write(useLocalReplica ? toRequestUsingLocalReplica(writeRequest) : writeRequest)
-            .get();
+        node.write(useLocalReplica ? toRequestUsingLocalReplica(writeRequest) : writeRequest).get();
     boolean failed = report.result() == Result.UNAVAILABLE && !report.lastKnown();
     if (failed && !node.status().quorum()) {
       report = node.write(toRequestUsingLocalReplica(writeRequest)).get();

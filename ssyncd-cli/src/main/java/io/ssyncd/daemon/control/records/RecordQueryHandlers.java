@@ -87,7 +87,8 @@ public final class RecordQueryHandlers {
     for (List<SessionRecord> part :
         RecordDisplayOrder.groupByService(sessionCountsBySampleSession.keySet(), converter)) {
       services.add(
-          RecordJsonConverter.putFields(converter.serviceFields(part.get(0).key()), JSON.objectNode())
+          RecordJsonConverter.putFields(
+                  converter.serviceFields(part.get(0).key()), JSON.objectNode())
               .put("count", part.stream().mapToInt(sessionCountsBySampleSession::get).sum()));
     }
     return services;

@@ -49,8 +49,8 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
     }
   }
 
-  private void openRoleSocketOrRemoveLeftoverFile(ControlAccessRole role, Optional<String> unixGroup)
-      throws IOException {
+  private void openRoleSocketOrRemoveLeftoverFile(
+      ControlAccessRole role, Optional<String> unixGroup) throws IOException {
     if (unixGroup.isPresent()) {
       roleSockets.put(role, new ControlSocket(role, mainSocketPath, unixGroup.get(), requests));
     } else {

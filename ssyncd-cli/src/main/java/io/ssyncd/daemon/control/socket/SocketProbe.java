@@ -27,7 +27,11 @@ public final class SocketProbe {
       return false;
     } catch (IOException e) {
       throw new IOException(
-          "cannot check whether another daemon is using " + socketPath + ": " + ErrorText.describe(e), e);
+          "cannot check whether another daemon is using "
+              + socketPath
+              + ": "
+              + ErrorText.describe(e),
+          e);
     }
   }
 }

@@ -95,7 +95,8 @@ final class BackendSessionCounter {
           break;
         }
         counts.computeIfAbsent(
-                new BackendKey(scope, converter.serviceFieldsFromReplicatedState(record.key()), target),
+                new BackendKey(
+                    scope, converter.serviceFieldsFromReplicatedState(record.key()), target),
                 unused -> new BackendSessionCount(record))
             .sessions++;
       }

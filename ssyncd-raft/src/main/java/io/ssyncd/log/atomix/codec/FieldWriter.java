@@ -49,7 +49,10 @@ public final class FieldWriter {
 
   /** Writes a member as {@code name | host | port u16 | witness u8}. */
   public FieldWriter writeMember(String name, MemberAddress address) {
-    return writeName(name).writeName(address.host()).writeU16(address.port()).writeBoolean(address.witness());
+    return writeName(name)
+        .writeName(address.host())
+        .writeU16(address.port())
+        .writeBoolean(address.witness());
   }
 
   /** Writes a one-byte member count, followed by the members. */

@@ -70,7 +70,8 @@ record SegmentFile(
     }
   }
 
-  private static long readFirstIndexFromHeader(DataInputStream in, long expectedSegmentNumber, long fileBytes)
+  private static long readFirstIndexFromHeader(
+      DataInputStream in, long expectedSegmentNumber, long fileBytes)
       throws IOException, DamagedHeaderException {
     int version = in.readInt();
     long foundId = in.readLong();

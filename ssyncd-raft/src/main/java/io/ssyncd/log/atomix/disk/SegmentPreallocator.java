@@ -81,9 +81,9 @@ public final class SegmentPreallocator implements AutoCloseable {
   }
 
   /**
-   * Returns the end offset of the last block with non-zero bytes, or {@code startOffset} if the rest of
-   * the file is zero. The file is read backwards to avoid kernel read-ahead. Read-ahead caches the
-   * file in large units, and every later sync would have to write back an entire unit.
+   * Returns the end offset of the last block with non-zero bytes, or {@code startOffset} if the
+   * rest of the file is zero. The file is read backwards to avoid kernel read-ahead. Read-ahead
+   * caches the file in large units, and every later sync would have to write back an entire unit.
    */
   private long findEndOfStaleData(Path file, long startOffset) throws IOException {
     ByteBuffer read = ByteBuffer.allocateDirect(READ_BYTES);

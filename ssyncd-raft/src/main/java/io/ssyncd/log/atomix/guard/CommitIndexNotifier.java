@@ -81,7 +81,8 @@ public final class CommitIndexNotifier {
     }
   }
 
-  private void onRequestCompleted(MemberId member, long sentCommitIndex, @Nullable Throwable error) {
+  private void onRequestCompleted(
+      MemberId member, long sentCommitIndex, @Nullable Throwable error) {
     membersInFlight.remove(member);
     if (error != null) {
       log.debug(

@@ -129,7 +129,8 @@ public final class ElectionEligibility {
   public CompletableFuture<Boolean> mayVoteFor(LastEntry candidateLastEntry) {
     return callOnRaftThread(
         () ->
-            candidateLastEntry.index() >= snapshotIndex() && lostLog.mayVoteFor(lastLogEntry(), candidateLastEntry));
+            candidateLastEntry.index() >= snapshotIndex()
+                && lostLog.mayVoteFor(lastLogEntry(), candidateLastEntry));
   }
 
   /**

@@ -263,7 +263,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     if (handshake.from().equals(identity.self())) {
       return HandshakeResponse.rejection("both hosts have the member name " + identity.self());
     }
-    if (tls != null && (certifiedName == null || !certifiedName.member().equals(handshake.from()))) {
+    if (tls != null
+        && (certifiedName == null || !certifiedName.member().equals(handshake.from()))) {
       counters.wrongNames.increment();
       return HandshakeResponse.rejection(
           "the connecting host claims to be "

@@ -41,7 +41,11 @@ public final class JoinConnection {
    *     the message is suitable for an operator
    */
   public static byte[] sendJoinRequest(
-      String joiningMemberName, InetAddress sourceAddress, InetSocketAddress memberAddress, Optional<SharedKey> key, byte[] request)
+      String joiningMemberName,
+      InetAddress sourceAddress,
+      InetSocketAddress memberAddress,
+      Optional<SharedKey> key,
+      byte[] request)
       throws IOException {
     try (Socket socket = new Socket()) {
       socket.setSoTimeout(READ_TIMEOUT_MILLIS);
@@ -55,11 +59,13 @@ public final class JoinConnection {
       send(out, TransportFrame.request(1, JoinService.SUBJECT, request).encode(ALLOCATOR));
       return readResponse(in);
     } catch (SocketTimeoutException e) {
-      throw new IOException(formatAddress(memberAddress) + " did not respond before the timeout", e);
+      throw new IOException(
+          formatAddress(memberAddress) + " did not respond before the timeout", e);
     } catch (EOFException e) {
       throw new IOException(formatAddress(memberAddress) + " closed the connection", e);
     } catch (IllegalArgumentException e) {
-      throw new IOException(formatAddress(memberAddress) + " sent an invalid response: " + e.getMessage(), e);
+      throw new IOException(
+          formatAddress(memberAddress) + " sent an invalid response: " + e.getMessage(), e);
     } catch (IOException e) {
       throw new IOException(formatAddress(memberAddress) + ": " + e.getMessage(), e);
     }

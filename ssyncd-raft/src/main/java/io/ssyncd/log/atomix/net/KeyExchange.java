@@ -53,14 +53,18 @@ final class KeyExchange {
 
   private static ByteBuf startMessage(ByteBufAllocator allocator, byte messageType) {
     ByteBuf out = allocator.buffer(HandshakeRequest.MAX_BYTES + 2);
-    return out.writeShort(0).writeInt(HandshakeRequest.MAGIC).writeByte(VERSION).writeByte(messageType);
+    return out.writeShort(0)
+        .writeInt(HandshakeRequest.MAGIC)
+        .writeByte(VERSION)
+        .writeByte(messageType);
   }
 
   private static ByteBuf fillInLengthPrefix(ByteBuf out) {
     return out.setShort(0, out.writerIndex() - 2);
   }
 
-  private static ByteBuf encodeMessage(ByteBufAllocator allocator, byte messageType, byte[] content) {
+  private static ByteBuf encodeMessage(
+      ByteBufAllocator allocator, byte messageType, byte[] content) {
     return fillInLengthPrefix(startMessage(allocator, messageType).writeBytes(content));
   }
 

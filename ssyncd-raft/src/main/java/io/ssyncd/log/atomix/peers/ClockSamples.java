@@ -38,7 +38,8 @@ final class ClockSamples {
       long peerReceivedMicros,
       long peerRespondedMicros,
       long responseReceivedMicros) {
-    long delay = responseReceivedMicros - requestSentMicros - (peerRespondedMicros - peerReceivedMicros);
+    long delay =
+        responseReceivedMicros - requestSentMicros - (peerRespondedMicros - peerReceivedMicros);
     if (delay < 0) {
       // A negative round-trip time means that the remote clock was stepped during the exchange.
       return;

@@ -61,7 +61,8 @@ public record ClusterInfo(
       memberTypes.forEach(
           (name, type) ->
               members.add(
-                  new DefaultRaftMember(MemberId.from(name), type, Instant.ofEpochMilli(timestampMs))));
+                  new DefaultRaftMember(
+                      MemberId.from(name), type, Instant.ofEpochMilli(timestampMs))));
       return new Configuration(index, term, timestampMs, members);
     }
 

@@ -59,7 +59,8 @@ public final class IndexedRaftLog extends RaftLog {
     return new RaftLogReader(reader, log, mode);
   }
 
-  private static Object readPrivateField(Class<?> declaringClass, String fieldName, Object instance) {
+  private static Object readPrivateField(
+      Class<?> declaringClass, String fieldName, Object instance) {
     try {
       Field field = declaringClass.getDeclaredField(fieldName);
       field.setAccessible(true);

@@ -59,7 +59,8 @@ public final class LeaderChangeLogger {
     if (formerLeader.equals(self)) {
       log.warn("This member lost leadership because it had no contact with a quorum.");
     } else {
-      log.warn("Lost contact with the leader {}. Check that host and the network to it.", formerLeader);
+      log.warn(
+          "Lost contact with the leader {}. Check that host and the network to it.", formerLeader);
     }
   }
 }

@@ -178,7 +178,9 @@ public final class RaftConfigurationFile {
   }
 
   private static @Nullable String findProblem(Configuration configuration) {
-    if (configuration.index() < 0 || configuration.term() < 0 || configuration.members().isEmpty()) {
+    if (configuration.index() < 0
+        || configuration.term() < 0
+        || configuration.members().isEmpty()) {
       return "the member list is empty, or its index ("
           + configuration.index()
           + ") or term ("

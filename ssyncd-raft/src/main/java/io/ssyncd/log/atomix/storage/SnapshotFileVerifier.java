@@ -217,7 +217,10 @@ final class SnapshotFileVerifier {
     reader.skipAndVerifyRemainingBytes();
     if (in.position() != expectedEndOffset) {
       throw new IOException(
-          "a section of the snapshot ends at byte " + in.position() + " instead of byte " + expectedEndOffset);
+          "a section of the snapshot ends at byte "
+              + in.position()
+              + " instead of byte "
+              + expectedEndOffset);
     }
   }
 }

@@ -275,7 +275,8 @@ public final class SnapshotTaker {
       return true;
     }
     for (RaftMemberContext member : context.getCluster().getActiveMemberStates()) {
-      if (member.getFailureCount() == 0 && member.getMatchIndex() <= writtenSnapshot.snapshot.index()) {
+      if (member.getFailureCount() == 0
+          && member.getMatchIndex() <= writtenSnapshot.snapshot.index()) {
         return false;
       }
     }
@@ -290,17 +291,20 @@ public final class SnapshotTaker {
           // afterwards.
           writtenSnapshot.snapshot.complete();
           ownIndex = writtenSnapshot.snapshot.index();
-          executeUnlessStopped(() -> compactLogUpToSnapshot(writtenSnapshot), context.getThreadContext());
+          executeUnlessStopped(
+              () -> compactLogUpToSnapshot(writtenSnapshot), context.getThreadContext());
         },
         "cannot save the snapshot at index " + writtenSnapshot.snapshot.index());
   }
 
   private void compactLogUpToSnapshot(WrittenSnapshot writtenSnapshot) {
     try {
-      ReaderSafeCompaction.compact(context, files.compactedSegments(), writtenSnapshot.snapshot.index());
+      ReaderSafeCompaction.compact(
+          context, files.compactedSegments(), writtenSnapshot.snapshot.index());
     } catch (IOException e) {
       throw halt.halt(
-          "cannot compact the Raft log before index " + writtenSnapshot.snapshot.index() + ": " + e, e);
+          "cannot compact the Raft log before index " + writtenSnapshot.snapshot.index() + ": " + e,
+          e);
     }
     runOnWriterThread(
         () -> {

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Only the node thread changes the mode.
  */
-public final class SourceStandbyController {
+public final class StandbyForwardingSwitch {
   /**
    * A source that starts also reports the records that clients used up to this long before. Clients
    * can reach this host before ssyncd notices the VIP and starts the source, because the VIP is
@@ -80,7 +80,7 @@ public final class SourceStandbyController {
 
   private long neededUntilNanos = System.nanoTime();
 
-  SourceStandbyController(LocalFeed local) {
+  StandbyForwardingSwitch(LocalFeed local) {
     this.local = local;
   }
 
@@ -126,10 +126,11 @@ public final class SourceStandbyController {
   }
 
   /**
-   * Returns the number of records that are delayed on their way from a standby to the leader's
-   * proxy or kernel. A standby counts records that the leader has not acknowledged, and the leader
-   * counts forwarded records that it has not written. Returns 0 until such records have been
-   * waiting for longer than {@link Readiness#MAX_DELAY}.
+   * Returns the number of forwarded records that are still pending, or 0 unless the backlog is
+   * older than {@link Readiness#MAX_DELAY}.
+   *
+   * <p>On a standby, a record is pending until the leader acknowledges it. On the leader, it is
+   * pending until it is written to the proxy or kernel.
    */
   public long countDelayedForwardedRecords(long nowNanos) {
     ForwardingQueue to = queue;
