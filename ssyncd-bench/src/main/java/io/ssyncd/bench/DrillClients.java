@@ -54,12 +54,7 @@ final class DrillClients {
     }
   }
 
-  /**
-   * A client that reached a different backend although its previous backend still exists.
-   *
-   * @param previousBackend the previous backend
-   * @param newBackend the new backend
-   */
+  /** A client that reached a different backend although its previous backend still exists. */
   record ReassignedClient(Client client, String previousBackend, String newBackend) {}
 
   DrillClients(List<FarmChange> changes) {
@@ -105,9 +100,8 @@ final class DrillClients {
   }
 
   /**
-   * Returns how many clients may change backends without failing the test case. Each test case
-   * edits pound.cfg, and a client may change backends if its original backend no longer exists
-   * after that edit.
+   * Returns how many clients may change backends without failing the test case. These are the
+   * clients whose original backend no longer exists after the test case has edited pound.cfg.
    */
   long countClientsAllowedToChangeBackend(FarmChange testCase) {
     return first.entrySet().stream()

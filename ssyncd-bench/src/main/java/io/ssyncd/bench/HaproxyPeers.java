@@ -144,8 +144,8 @@ final class HaproxyPeers implements AutoCloseable {
   }
 
   /**
-   * Sends one connection's share of the requests. {@code sender} is the index of this connection
-   * among {@code connectionCount} connections.
+   * Sends one connection's share of the requests. The requests are divided among {@code
+   * connectionCount} connections.
    */
   private void sendRequestsOfOneConnection(
       SessionKeyGenerator keys,

@@ -1,21 +1,21 @@
 package io.ssyncd.bench;
 
 /**
- * Generates session keys of a typical cookie length, identical for every benchmarked product. A key
- * is a prefix followed by a number, which is also the format of the Pound simulator.
+ * Generates session keys that are as long as a typical cookie. All benchmarked products get the
+ * same keys. Like the Pound simulator's keys, each key is a prefix followed by a number.
  *
  * @param prefix the part of the key before the number
  */
 record SessionKeyGenerator(String prefix) {
   /**
-   * The length of a session key whose number has six digits, as most do. The prefix is padded to
-   * give this length.
+   * The typical length of a session key. The prefix is padded so that the prefix plus a six-digit
+   * number has this length.
    */
   static final int LENGTH = 32;
 
   /**
    * Returns a generator whose keys consist of {@code unpaddedPrefix}, padding dashes and a number.
-   * Generators with different names produce different keys.
+   * Use a different prefix to get different keys.
    */
   static SessionKeyGenerator withPrefixPaddedToFixedLength(String unpaddedPrefix) {
     return new SessionKeyGenerator(

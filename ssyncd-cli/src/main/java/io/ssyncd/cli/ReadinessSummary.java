@@ -82,11 +82,15 @@ public final class ReadinessSummary {
 
   /**
    * Returns one sentence for each known drawback of a failover, such as "A failover to lb2 would be
-   * delayed ...".
+   * delayed ...". The list covers only:
    *
-   * <p>The list covers only drawbacks that the operator configured deliberately, and drawbacks of
-   * members whose ssyncd release is too old to report failover readiness. The status shows all
-   * other drawbacks as warnings.
+   * <ul>
+   *   <li>drawbacks that result from the operator's deliberate configuration;
+   *   <li>drawbacks of members whose ssyncd release is too old to report its own failover
+   *       readiness.
+   * </ul>
+   *
+   * <p>The status shows all other drawbacks as warnings.
    */
   public static List<String> expectedFailoverImpacts(ClusterView status) {
     List<String> lines = new ArrayList<>();

@@ -11,8 +11,8 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /**
- * Reports an invalid command line with the error, a spelling suggestion and a pointer to {@code
- * --help}. It omits the full help, so that the error stays on the screen.
+ * Reports an invalid command line. Prints the error, a spelling suggestion and a hint to use {@code
+ * --help}. The full help is not printed, because it would scroll the error off the screen.
  */
 public final class UsageErrorHandler implements IParameterExceptionHandler {
   @Override

@@ -143,9 +143,10 @@ final class DaemonRunner {
           registerFileSetReloadCallbacks(reload, sets);
         }
       }
-      // Rename the process to "ssyncd" only after the member has started, because keepalived treats
-      // that name as a running daemon. With an earlier rename, keepalived could mistake "ssyncd
-      // --check" for the daemon, or trust a stale track file from the previous daemon.
+      // Rename the process to "ssyncd" only after the member has started, because keepalived takes
+      // a process with that name as proof that the daemon is running. With an earlier rename,
+      // keepalived could mistake "ssyncd --check" for the daemon, or trust the stale track file
+      // that the previous daemon left.
       if (setsProcessName) {
         ProcessName.renameCurrentProcess("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");

@@ -15,8 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Waits for free disk space after a full disk has stopped the member. Meanwhile the process stays
- * alive and reports the reason on the control socket.
+ * Waits for free disk space after a full disk has stopped the member. During the wait, the daemon
+ * keeps running and tells control socket clients why it is waiting.
  */
 final class FreeDiskSpaceWaiter {
   private static final Logger log = LoggerFactory.getLogger(FreeDiskSpaceWaiter.class);
@@ -49,9 +49,9 @@ final class FreeDiskSpaceWaiter {
    * Returns whether the free disk space is below the restart threshold, which is 25% above the
    * configured minimum.
    *
-   * <p>After the member has stopped, the daemon also calls this method to find out whether a full
-   * disk was the cause. The 25% margin keeps that diagnosis correct if a little space was freed in
-   * the meantime.
+   * <p>The daemon also uses this check to decide whether a full disk stopped the member. Because of
+   * the 25% margin, the check still detects a full disk if a little space has been freed since the
+   * stop.
    */
   boolean isFreeSpaceBelowRestartThreshold() {
     return freeBytes() < restartThresholdBytes;

@@ -266,9 +266,8 @@ public final class Main implements Callable<Integer> {
   private static int runDaemon(Settings settings, @Nullable Path configFile)
       throws InterruptedException {
     FilePermissionMonitor files = FilePermissionMonitor.forDaemon(settings, configFile);
-    // Check the settings against this host only if they come from a configuration file. Without a
-    // file (two-member pair mode), the addresses come from the host's own interfaces and need no
-    // check.
+    // Skip the host checks in pair mode (two members without a configuration file). In that mode,
+    // the addresses come from the host's own interfaces and need no check.
     List<Warning> setup = configFile == null ? List.of() : new SetupCheck(settings).warnings();
     for (Warning warning : collectStartupWarnings(settings, files, setup)) {
       logger().warn("{}: {}", warning.code(), warning.text());

@@ -76,8 +76,8 @@ public final class Demo {
     Farm farm = Farm.ofSpec(FARM, "3x600,2x600/2x600");
     Path poundCfg = directory.resolve("shop.cfg");
     Files.writeString(poundCfg, PoundCfgWriter.write(farm));
-    // ssyncd does not rely on a pound.cfg that is newer than the Pound process. The simulated
-    // Pounds run in this JVM, which started before the file was written, so backdate the file.
+    // Backdate pound.cfg, because ssyncd distrusts the file if it was modified after Pound started.
+    // The simulated Pounds run in this JVM, so their process is older than the file.
     Files.setLastModifiedTime(poundCfg, FileTime.from(Instant.EPOCH));
     SortedMap<String, LogConfig.MemberAddress> members = allocateMemberAddresses();
     for (String name : members.keySet()) {
@@ -121,8 +121,8 @@ public final class Demo {
   private int killLeaderAndCompareSessions(DemoNode leader, List<DemoNode> nodes)
       throws InterruptedException {
     List<DemoNode> others = nodes.stream().filter(node -> node != leader).toList();
-    // Exclude the probe session that ssyncd writes to check that Pound sends session events. Its
-    // last access time is 1.
+    // ssyncd writes a dummy session to test whether Pound sends session events. Exclude that
+    // session, which is recognisable by its last access time of 1.
     List<Session> sessionsAtCrash =
         leader.pound().sessions().stream().filter(session -> session.lastAccess() > 1).toList();
     long killed = System.nanoTime();

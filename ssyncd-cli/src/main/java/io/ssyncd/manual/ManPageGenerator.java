@@ -37,8 +37,8 @@ public final class ManPageGenerator {
   }
 
   /**
-   * Takes two arguments: the output directory and the build timestamp. A fixed timestamp makes the
-   * output reproducible.
+   * Writes the generated files. The arguments are the output directory and the build timestamp. A
+   * fixed timestamp makes the output reproducible.
    */
   public static void main(String[] args) throws IOException {
     LocalDate day = LocalDate.ofInstant(Instant.parse(args[1]), ZoneOffset.UTC);

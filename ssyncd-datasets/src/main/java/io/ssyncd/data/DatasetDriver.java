@@ -22,10 +22,11 @@ import org.jspecify.annotations.Nullable;
  */
 public interface DatasetDriver {
   /**
-   * Called at the start of each periodic replication cycle and each request, so that the driver
-   * reads its list of snapshots from disk again. The driver may then briefly cache the list, until
-   * it changes the disk itself or this method is called again. Nothing is cached before the first
-   * call.
+   * Discards the driver's cached list of snapshots. Called at the start of each periodic
+   * replication cycle and each request.
+   *
+   * <p>The first call enables caching. A cached list also expires after a short time, or when the
+   * driver changes the disk.
    */
   default void beginReplicationCycle() {}
 
@@ -39,8 +40,8 @@ public interface DatasetDriver {
    * Completes or undoes disk operations that a crash or an error interrupted. Also creates the
    * location for replicas if it is missing.
    *
-   * @param epoch the number of the current leadership, used to name any conflicting data that is
-   *     kept for the operator
+   * @param epoch the Raft log index at which the leadership began; used to name backups of
+   *     conflicting data (preserved copies)
    */
   void recoverInterruptedOperations(long epoch) throws IOException;
 
@@ -55,11 +56,11 @@ public interface DatasetDriver {
   List<DatasetSnapshot> snapshots() throws IOException;
 
   /**
-   * Makes the data that already exists at the writable location (where applications use it) the
-   * source of replication. That data takes precedence over any replica on this host.
+   * Starts using the existing data at the live location (where applications write) as the source of
+   * replication. That data takes precedence over any replica on this host.
    *
-   * @param epoch the number of the current leadership, used to name any conflicting data that is
-   *     kept for the operator
+   * @param epoch the Raft log index at which the leadership began; used to name backups of
+   *     conflicting data (preserved copies)
    * @return the dataset's ZFS GUID or btrfs UUID
    */
   String adoptExistingDataAsLiveDataset(long epoch) throws IOException;
@@ -78,11 +79,11 @@ public interface DatasetDriver {
   long takeSnapshot(GenerationName name, @Nullable GenerationName base) throws IOException;
 
   /**
-   * Makes the writable dataset inaccessible to applications. If unrelated data is at the dataset's
-   * location instead, that data is moved away and kept for the operator. Fails with {@link
+   * Makes the writable dataset inaccessible to applications. If its location holds data that ssyncd
+   * does not replicate, that data is moved to a backup (a preserved copy). Fails with {@link
    * DatasetException.FailureReason#BUSY} if the dataset is in use.
    *
-   * @param epoch the number of the current leadership, used to name the data that is kept
+   * @param epoch the Raft log index at which the leadership began; used to name the backup
    */
   void takeOffline(long epoch) throws IOException;
 
@@ -90,18 +91,18 @@ public interface DatasetDriver {
    * Turns the formerly writable dataset into this member's read-only replica. The caller must first
    * call {@link #takeOffline} and take a snapshot that contains all data.
    *
-   * @param epoch the number of the current leadership, used to name any conflicting data that is
-   *     kept for the operator
+   * @param epoch the Raft log index at which the leadership began; used to name backups of
+   *     conflicting data (preserved copies)
    */
   void convertToReplica(long epoch) throws IOException;
 
   /**
-   * Rolls the replica back to a snapshot. The later data is not deleted, but moved into a separate
-   * copy for the operator (a "preserved copy").
+   * Rolls the replica back to a snapshot. Newer data is moved to a backup (a preserved copy)
+   * instead of being deleted.
    *
-   * @param targetSnapshot the snapshot to return to, or null to move the entire replica into that
-   *     copy
-   * @param epoch the number of the current leadership, used to name that copy
+   * @param targetSnapshot the snapshot to return to, or null to move the entire replica to the
+   *     backup
+   * @param epoch the Raft log index at which the leadership began; used to name the backup
    */
   void rollBackReplica(@Nullable GenerationName targetSnapshot, long epoch) throws IOException;
 
@@ -109,10 +110,9 @@ public interface DatasetDriver {
    * Prepares to turn the replica's newest snapshot into the writable dataset. {@link
    * #makeAvailableToApplications} completes the change.
    *
-   * @param epoch the number of the current leadership, used to name any conflicting data that is
-   *     kept for the operator
-   * @return the ZFS GUID or btrfs UUID that the writable dataset will have; see {@link
-   *     #liveDatasetId}
+   * @param epoch the Raft log index at which the leadership began; used to name backups of
+   *     conflicting data (preserved copies)
+   * @return the ZFS GUID or btrfs UUID that the writable dataset will have
    */
   String prepareToPromoteReplica(GenerationName newestSnapshot, long epoch) throws IOException;
 
@@ -120,8 +120,8 @@ public interface DatasetDriver {
    * Moves the dataset to the location that applications use, and verifies that it is accessible
    * there. Call this after {@link #prepareToPromoteReplica}, or to undo {@link #takeOffline}.
    *
-   * @param epoch the number of the current leadership, used to name any conflicting data that is
-   *     kept for the operator
+   * @param epoch the Raft log index at which the leadership began; used to name backups of
+   *     conflicting data (preserved copies)
    */
   void makeAvailableToApplications(long epoch) throws IOException;
 
@@ -135,8 +135,8 @@ public interface DatasetDriver {
    * Updates the local replica by pulling the named snapshot from another member.
    *
    * @param offer supplies the snapshot's data
-   * @param epoch the number of the current leadership, used to name any conflicting data that is
-   *     kept for the operator
+   * @param epoch the Raft log index at which the leadership began; used to name backups of
+   *     conflicting data (preserved copies)
    */
   void pullSnapshot(GenerationName name, SnapshotOffer offer, long epoch) throws IOException;
 
@@ -156,8 +156,8 @@ public interface DatasetDriver {
       throws IOException;
 
   /**
-   * Returns the state of this dataset's disk: free space, data that was set aside for the operator,
-   * and any problems.
+   * Returns the state of this dataset's disk: free space, backups of conflicting data (preserved
+   * copies), and any problems.
    */
   DiskStatus diskStatus() throws IOException;
 

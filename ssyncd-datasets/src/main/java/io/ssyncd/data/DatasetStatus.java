@@ -60,8 +60,8 @@ public record DatasetStatus(
     /** The replica's newest snapshot is older than the leader's. */
     BEHIND,
     /**
-     * The replica has a snapshot that is not in the history of the leader's dataset. The diverged
-     * data will be set aside for the operator.
+     * The replica has a snapshot that is not in the history of the leader's dataset. ssyncd will
+     * move the diverged data to a backup (a preserved copy).
      */
     DIVERGED,
     /** The member has no complete snapshot of the dataset. */

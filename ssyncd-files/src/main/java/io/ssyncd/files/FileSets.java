@@ -71,8 +71,8 @@ public interface FileSets extends AutoCloseable {
   SortedMap<String, Integer> conflictCopyCounts();
 
   /**
-   * Returns the paths whose local changes this member leaves out of published versions, by set.
-   * Never blocks.
+   * Returns, for each file set, the locally changed paths that this member cannot publish at
+   * present, such as files that are still being written. Never blocks.
    */
   SortedMap<String, List<WithheldPath>> withheldPaths();
 

@@ -46,9 +46,9 @@ public interface LocalTree extends AutoCloseable {
   long watchOverflowCount();
 
   /**
-   * Returns whether the files in the last scan may be published, because none has changed for the
-   * configured {@code settle} time. Files that the scan left out ({@link #withheldPaths}) are
-   * ignored. The result can be false even when a scan is due.
+   * Returns whether the files in the last scan have been unchanged for the configured {@code
+   * settle} time, and so may be published. Ignores the paths that cannot be published at present
+   * ({@link #withheldPaths}). A periodic scan can be due while this method still returns false.
    */
   boolean isStableEnoughToPublish();
 
@@ -209,10 +209,11 @@ public interface LocalTree extends AutoCloseable {
   void discardStagedVersion(long version) throws IOException;
 
   /**
-   * Runs the reload command, so that the service reads the live directory.
+   * Runs the configured reload command, so that the service picks up the files in the file set's
+   * directory.
    *
-   * @throws EditsRefusedException if the directory has local edits and fails the check command with
-   *     them
+   * @throws EditsRefusedException if the directory contains local edits and the check command
+   *     rejects it
    */
   void reloadService() throws IOException, RefusedException;
 

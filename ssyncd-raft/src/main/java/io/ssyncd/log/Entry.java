@@ -43,8 +43,8 @@ public sealed interface Entry {
   }
 
   /**
-   * A log entry with an operator's command. A command is accepted regardless of leader changes, and
-   * is applied only once even if it is proposed repeatedly.
+   * A log entry with an operator's command. It is applied even if the leader has changed since it
+   * was proposed. It is applied only once, even if it is proposed repeatedly.
    *
    * @param request the unique ID by which duplicates are detected
    * @param operation the operation to perform

@@ -66,10 +66,9 @@ public final class EntryCodec {
   public static final int VERSION_WITH_FORMS = 2;
 
   /**
-   * The lowest code for an additional state machine, such as the one for file sets. Codes below
-   * this value identify record kinds, such as Pound sessions. The two ranges must not overlap,
-   * because a log entry's header has a single list of the codes that a member must support to apply
-   * the entry.
+   * The lowest code that identifies an additional state machine, such as the one for file sets.
+   * Lower codes identify record kinds, such as Pound sessions. Both types of code share one list in
+   * a log entry's header, so they must not overlap.
    */
   public static final int FIRST_SERVICE = 128;
 

@@ -13,8 +13,9 @@ import org.jspecify.annotations.Nullable;
 /** Decodes one log entry from the binary format that {@link EntryCodec} documents. */
 final class EntryDecoder {
   /**
-   * The minimum encoded size of one mutation or one farm, table or map name in a batch. It is used
-   * to reject a declared count that the remaining bytes cannot hold.
+   * The minimum encoded size of a list element in a batch. An element is a mutation, or the name of
+   * a farm, table or map. The decoder uses this size to reject a list length that cannot fit into
+   * the remaining bytes.
    */
   private static final int MIN_ELEMENT_BYTES = 3;
 
@@ -72,9 +73,11 @@ final class EntryDecoder {
   }
 
   /**
-   * Reads the codes of the optional features that the log entry's header lists as required. Throws
-   * {@link UnsupportedEntryException} for the code of an unknown record kind, because skipping the
-   * entry would make this member diverge from the others.
+   * Reads the header's list of format extensions, which a member must support to apply this log
+   * entry.
+   *
+   * @throws UnsupportedEntryException if the list names an unknown record kind. Skipping such an
+   *     entry would make this member diverge from the others
    */
   private Set<Integer> readFormatExtensions() throws MalformedEntryException {
     int count = reader.readU8("number of forms");

@@ -12,9 +12,11 @@ import java.util.concurrent.CompletionStage;
  * An additional replicated state machine, such as the one for file sets. It shares the Raft log and
  * runs on every member, including witnesses. Its state is included in snapshots and digests.
  *
- * <p>One thread applies entries in log order and blocks readers of the replicated state meanwhile.
- * Applying must therefore be fast and deterministic, and slow work must run on another thread. The
- * same entry may be committed more than once.
+ * <p>Applying an entry must be deterministic. It must also be fast, because one thread applies all
+ * entries in log order and blocks readers of the replicated state while it does so. Slow work must
+ * run on another thread.
+ *
+ * <p>The same entry may be committed more than once.
  */
 public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
   /**
@@ -27,14 +29,15 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
   void start(ClusterLink link);
 
   /**
-   * Called when this member has become the leader and has applied all earlier log entries.
-   * Meanwhile, the node restores the replicated sessions to the local proxy and kernel.
+   * Called when this member has become the leader and has applied all earlier log entries. The work
+   * that this method starts runs while the node restores the replicated sessions to the local proxy
+   * and kernel.
    *
    * <p>The node raises its VRRP priority to take the VIP only after the returned stage has
    * completed, or the configured promotion deadline has passed.
    *
-   * @param epoch the log index of the entry with which this member started its leadership
-   * @param fence a condition that is true while this member still holds that leadership
+   * @param epoch the log index of this member's first entry as leader
+   * @param fence a check that passes only until this member loses that leadership
    */
   CompletionStage<Void> promoted(long epoch, WriteOrder.Fence fence);
 

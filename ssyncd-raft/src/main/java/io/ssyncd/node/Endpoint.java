@@ -83,14 +83,12 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Tells this endpoint which of its tables are restored by another endpoint on this host, so that
-   * it does not report those tables as missing. For example, after a farm is migrated to nftables,
-   * the nftables endpoint restores the farm's xt_recent tables. Called once after this endpoint is
-   * opened.
+   * Tells this endpoint which of its tables another endpoint on this host restores, so that it does
+   * not report them as missing. For example, after a farm is migrated to nftables, the nftables
+   * endpoint restores the farm's xt_recent tables. Called once after this endpoint is opened.
    *
-   * @param importedElsewhere returns true for a table whose records another endpoint {@linkplain
-   *     #takesIn converts and writes} when this member becomes the leader. The predicate may be
-   *     called at any time and never blocks
+   * @param importedElsewhere tests whether another endpoint restores a table. It never blocks and
+   *     may be called at any time.
    */
   default void takenInElsewhere(Predicate<Scope> importedElsewhere) {}
 
@@ -110,18 +108,18 @@ public interface Endpoint extends HostRecords, AutoCloseable {
 
   /**
    * Reports whether this endpoint could take over after a failover. The endpoint checks that its
-   * proxy responds, and that the required firewall rules, maps or tables exist on this host. It
-   * need not check for pending writes, failed writes or rejected records, because the caller does
-   * that.
+   * proxy responds, and that the required firewall rules, maps or tables exist on this host. The
+   * caller itself checks for pending writes, failed writes and rejected records.
    *
    * <p>The node's thread calls this method about ten times a second, on leaders and followers. The
    * method must not block or iterate over the records. Its result must reflect a change on the host
    * within about two seconds.
    *
+   * <p>An endpoint without a readiness check counts as ready, unless it is a proxy. A proxy must
+   * also be connected, send session events, and accept all replicated records.
+   *
    * @param table the replicated records
-   * @return empty if the endpoint has no readiness check. A proxy's readiness is then derived from
-   *     its connection state, {@link SessionSource#isDeaf} and {@link #unprepared}. Any other
-   *     endpoint then counts as ready.
+   * @return the readiness, or empty if this endpoint has no readiness check
    */
   default Optional<Readiness> readiness(TableView table) {
     return Optional.empty();

@@ -138,8 +138,8 @@ public final class HostClock {
    * median of all members' clocks. The result is rounded to whole seconds, and is zero while the
    * clocks agree within {@link #LEAST_JUMP}.
    *
-   * <p>If no other member's clock is known, the result is {@link #behindMillis} negated. It is then
-   * zero unless this host's clock was stepped backwards.
+   * <p>If no other member's clock is known, the result is normally zero. After this host's clock
+   * was stepped back, it is the negative size of that step, see {@link #behindMillis}.
    */
   public synchronized long aheadOfClusterTimeMillis() {
     long unused = millis();

@@ -10,12 +10,18 @@ import java.util.stream.Collectors;
  * Describes whether one member could take over after a failover, separately for each checked item,
  * such as a farm, a dataset or the VIP.
  *
+ * <p>A member that runs ssyncd 1.0.0 or earlier does not report its readiness, so the readiness is
+ * inferred. That detects only these problems:
+ *
+ * <ul>
+ *   <li>The proxy is down, is misconfigured or sends no session events.
+ *   <li>A dataset cannot be activated.
+ *   <li>keepalived refuses to take the VIP.
+ * </ul>
+ *
  * @param subjects the readiness of each item. A key is {@code http FARM}, a record kind such as
  *     {@code nft}, a resource of a {@link ClusterService}, or one of this class's constants.
- * @param reported true if the member sent this report itself. False if the member runs ssyncd 1.0.0
- *     or earlier, so that its readiness had to be inferred. Inference detects only three problems:
- *     a proxy that is down, misconfigured or sending no session events; a dataset that cannot be
- *     activated; and a VIP that keepalived refuses to take.
+ * @param reported true if the member sent this report, false if it was inferred
  */
 public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean reported) {
 

@@ -249,10 +249,14 @@ public record NodeConfig(
   }
 
   /**
-   * The settings that keep Raft leadership and the VIP on the same host.
+   * The settings that keep Raft leadership and the VIP on the same host. There are two modes:
    *
-   * @param leadership true if leadership follows the VIP: the VIP holder requests leadership. False
-   *     if the VIP follows the leader; leadership then moves only if the VIP fails to move.
+   * <ul>
+   *   <li>Leadership follows the VIP: the VIP holder requests leadership.
+   *   <li>The VIP follows the leader: leadership moves only if the VIP fails to move.
+   * </ul>
+   *
+   * @param leadership true if leadership follows the VIP, false if the VIP follows the leader
    * @param notifyFifo the FIFO to which keepalived writes VRRP state changes
    * @param instances the VRRP instances to watch, or empty for all
    * @param holdDown how long a flapping VIP must stay on one host before leadership follows it

@@ -72,14 +72,15 @@ public interface SessionSink {
   }
 
   /**
-   * Returns the farms, tables or maps that were emptied after this sink wrote records to them. A
-   * kernel table is emptied when it is re-created, and is then reported once. A farm is emptied
-   * when its proxy restarts, and is then reported on every call until its sessions are written
-   * again.
+   * Returns the farms, tables or maps that were emptied after this sink wrote records to them.
    *
-   * <p>This method must be cheap. On a follower that keeps its proxy and kernel up to date (standby
-   * sync), one thread polls it several times a second. The calls must take at most 1% of that
-   * thread's time.
+   * <ul>
+   *   <li>A re-created kernel table is reported once.
+   *   <li>A farm whose proxy has restarted is reported until its sessions are written again.
+   * </ul>
+   *
+   * <p>A follower calls this method several times a second. The calls must use at most 1% of the
+   * calling thread's time.
    */
   default Set<Scope> emptied() {
     return Set.of();

@@ -309,8 +309,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Discards the partial backup data that an interrupted restore has loaded, and so clears the
-   * status warning about that restore. Blocks.
+   * Abandons an interrupted snapshot restore. The members discard the records that they have
+   * received for it, and its status warning is cleared. Blocks.
    *
    * @return whether an unfinished restore existed
    */

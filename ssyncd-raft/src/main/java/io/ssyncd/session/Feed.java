@@ -26,25 +26,22 @@ public record Feed(Kind kind, String name) implements Comparable<Feed> {
     }
   }
 
-  /**
-   * Returns the feed (the unit whose replication is started and stopped as a whole) for the named
-   * Pound farm.
-   */
+  /** Returns the feed that consists of the named Pound farm. */
   public static Feed farm(String name) {
     return new Feed(Kind.HTTP, name);
   }
 
   /**
-   * Returns the feed (the unit whose replication is started and stopped as a whole) that contains
-   * the given farm, table or map.
+   * Returns the feed that contains the given farm, table or map. Each Pound farm is its own feed,
+   * and all tables or maps of one record kind share a feed.
    */
   public static Feed of(Scope scope) {
     return of(scope.kind(), scope.name());
   }
 
   /**
-   * Returns the feed (the unit whose replication is started and stopped as a whole) that contains
-   * the record with the given key.
+   * Returns the feed of the record with this key: its Pound farm, or else all tables or maps of its
+   * record kind.
    */
   public static Feed of(SessionKey key) {
     return of(key.kind(), key.scopeName());

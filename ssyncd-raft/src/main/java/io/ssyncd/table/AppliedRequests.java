@@ -59,10 +59,9 @@ final class AppliedRequests {
       hashSum -= hash(oldest.getKey(), oldest.getValue());
       requests.remove(oldest.getKey());
       if (DropWatermark.fromRequestId(oldest.getKey()).isPresent()) {
-        // The evicted request ID encoded the time of an operator's clear or purge command.
-        // Recompute those times from the remaining IDs, so that the evicted time is forgotten too.
-        // Otherwise this member would differ from a member that loads a snapshot, which contains
-        // only the remaining IDs.
+        // The evicted request was an operator's clear or purge command, whose time is encoded in
+        // its ID. Rebuild the times of such commands from the remaining IDs. A member that loads a
+        // snapshot sees only those IDs, and all members must have the same times.
         watermarks.clear();
         requests
             .keySet()

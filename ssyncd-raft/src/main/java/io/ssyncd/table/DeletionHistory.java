@@ -10,11 +10,11 @@ import java.util.OptionalLong;
 
 /**
  * Remembers when replicated records were deleted, so that stale copies in a member's kernel or
- * Pound can be recognised. Ordinary deletions of Pound sessions are too numerous to remember. For
- * Pound, only an operator's purge and clear commands are recorded.
+ * Pound can be recognised. For Pound sessions, only an operator's purge and clear commands are
+ * remembered, because other deletions are too numerous.
  *
- * <p>The history is derived from the Raft log and is not part of the replicated state. A restart
- * recovers only the deletions that are still in the log. Thread-safe.
+ * <p>The history is not part of the replicated state. After a restart, it holds only the deletions
+ * that are still in the Raft log. Thread-safe.
  */
 final class DeletionHistory {
   /**

@@ -14,10 +14,19 @@ import org.jspecify.annotations.Nullable;
  * The time at which an operator cleared or purged one farm, table or map, or cleared a whole record
  * kind. It contains no record keys.
  *
- * <p>The time is replicated by encoding it in a command's request ID. This works with older members
- * too, because every release keeps recent request IDs in its snapshots and its state digest. Such
- * an ID is a version 8 UUID; all other request IDs are version 4. The bit layout is {@code atMs u48
- * | version u4 = 8 | 0 u4 | kind u8 | variant u2 = 2 | random u30 | scopeHash u32}.
+ * <p>The time is replicated inside a command's request ID, because even older releases keep recent
+ * request IDs in their snapshots and state digests. Ordinary request IDs are version 4 UUIDs. An ID
+ * that carries a time is a version 8 UUID with these fields, in order:
+ *
+ * <ul>
+ *   <li>48 bits: {@code atMs}
+ *   <li>4 bits: the UUID version, 8
+ *   <li>4 bits: zero
+ *   <li>8 bits: the record kind
+ *   <li>2 bits: the UUID variant, 2
+ *   <li>30 bits: random
+ *   <li>32 bits: a hash of the name of the farm, table or map
+ * </ul>
  *
  * @param atMs milliseconds since 1970
  */

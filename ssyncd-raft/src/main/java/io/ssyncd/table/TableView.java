@@ -20,11 +20,15 @@ public interface TableView {
 
   /**
    * Returns when the record with this key was last deleted, in milliseconds since 1970, or empty if
-   * this member remembers no deletion. The result does not change if the record is re-created. A
-   * local copy that has not been used since that time is stale.
+   * this member remembers no deletion. Re-creating the record does not change the result. A copy in
+   * Pound or the kernel is stale if it has not been used since that time.
    *
-   * <p>For Pound sessions, only an operator's purge and clear commands count as deletions. For
-   * other record kinds, every deletion counts except a clear command.
+   * <p>These deletions are remembered:
+   *
+   * <ul>
+   *   <li>Pound sessions: only an operator's purge and clear commands.
+   *   <li>Other records: all deletions except those by a clear command.
+   * </ul>
    */
   default OptionalLong droppedAtMs(SessionKey key) {
     return OptionalLong.empty();

@@ -1,6 +1,6 @@
 /**
- * Gives each record kind access to its section of the configuration file. Start with {@link
- * KindSettings}.
+ * Reads the configuration file's section for each type of replicated record, such as {@code http}
+ * or {@code nft}. Start with {@link KindSettings}.
  */
 @NullMarked
 package io.ssyncd.source;

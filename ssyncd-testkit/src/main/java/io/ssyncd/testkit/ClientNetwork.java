@@ -56,8 +56,9 @@ public final class ClientNetwork implements AutoCloseable {
     }
     balancerCommands.add("route add " + CLIENTS + "0/24 dev eth0");
     for (int i = 1; i <= clientCount; i++) {
-      // Give each client its own destination address, routed with that client's source address. One
-      // sender process can then act as any client by choosing the destination.
+      // Give each client its own destination address, and a route to it that uses the client's
+      // address as the source. One process can then send as any client, by choosing that client's
+      // destination address.
       clientCommands.add("route add " + SERVICES + i + "/32 dev eth0 src " + CLIENTS + i);
     }
     runIpBatch(balancer, balancerCommands);

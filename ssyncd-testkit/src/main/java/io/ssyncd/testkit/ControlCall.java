@@ -105,9 +105,12 @@ public final class ControlCall {
   }
 
   /**
-   * Reads or writes once, and returns the number of bytes read, or -1 at end of stream. A reset
-   * after a response also counts as the end, because the daemon may close without reading the
-   * entire request.
+   * Reads the available response bytes. If there are none, writes more of the request.
+   *
+   * <p>A connection reset counts as the end of the stream once the response has started, because
+   * the daemon may close the connection without reading the entire request.
+   *
+   * @return the number of bytes read, or -1 at the end of the stream
    */
   private static int readOrWriteOnce(
       SocketChannel channel, ByteBuffer out, ByteBuffer in, boolean responseStarted)

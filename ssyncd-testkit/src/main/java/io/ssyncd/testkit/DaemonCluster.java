@@ -292,8 +292,8 @@ public final class DaemonCluster implements AutoCloseable {
         () -> {
           long from = System.nanoTime();
           Optional<T> found = probe.get();
-          // This poll's duration is added to the next pause. Limit the addition, so that one slow
-          // poll does not cause a pause that lasts until the timeout.
+          // The pause before the next poll grows by the duration of this poll. Cap that duration,
+          // so that the pause after one slow poll cannot use up the timeout.
           tookNanos.set(Math.min(System.nanoTime() - from, TIMEOUT.toNanos() / 30));
           return found;
         };

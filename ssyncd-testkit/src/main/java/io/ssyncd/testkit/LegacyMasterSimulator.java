@@ -17,11 +17,19 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Simulates the master of a legacy C++ ssyncd pair, based on captured traffic (numbers 50 and 51 in
- * {@link ProtocolCaptures}). The simulator responds to a hello frame with a full dump and then
- * streams updates. The dump lists xt_recent entries and then sessions, each sorted by key, and has
- * no end marker. Like the C++ ssyncd, the simulator sends only the low 8 bits of ids, and garbage
- * ids in a CLEAR frame. Thread-safe.
+ * Simulates the master of a legacy C++ ssyncd pair, based on captured traffic (captures 50 and 51
+ * in {@link ProtocolCaptures}). Thread-safe.
+ *
+ * <p>When a backup sends its hello frame, the simulator responds with a full dump and then streams
+ * updates. The dump lists xt_recent entries and then sessions, each sorted by key, and has no end
+ * marker.
+ *
+ * <p>The simulator reproduces two bugs of the C++ ssyncd:
+ *
+ * <ul>
+ *   <li>It sends only the low 8 bits of listener, service and backend IDs.
+ *   <li>It sends garbage IDs in a CLEAR frame, which deletes all of a farm's sessions.
+ * </ul>
  */
 public final class LegacyMasterSimulator implements AutoCloseable {
   private static final byte[] HELLO = ProtocolCaptures.readCapture("50");

@@ -8,9 +8,15 @@ import java.util.List;
 
 /**
  * Protocol bytes captured from Pound 2.8a.15 (started with {@code -s}) and from the C++ ssyncd
- * 1.0.0, stored as resources {@code vectors/NAME.bin}. Each name starts with a number: 01 and 31
- * are session dump requests, 02 and 36 are dumps, 10 to 28 are session events, 30 to 35 are writes
- * (34 and 35 crash Pound), and 50 and 51 are messages between the members of a legacy pair.
+ * 1.0.0, stored as resources {@code vectors/NAME.bin}. Each name starts with a number:
+ *
+ * <ul>
+ *   <li>01 and 31: requests for a session dump
+ *   <li>02 and 36: session dumps
+ *   <li>10 to 28: session events
+ *   <li>30 and 32 to 35: session writes, of which 34 and 35 crash Pound
+ *   <li>50 and 51: messages between the members of a legacy pair
+ * </ul>
  */
 public final class ProtocolCaptures {
   /** The names of all binary captures, in numerical order. */

@@ -107,10 +107,9 @@ public final class SyncClient implements Closeable {
   }
 
   /**
-   * Reads until the expected frames have arrived and the connection is idle.
+   * Reads until the expected frames have arrived and no more data arrives for {@code idleTime}.
    *
-   * @param expectedFrameCount the number of frames to wait for; the result has fewer after a
-   *     timeout, and more if more arrive
+   * @return all received frames, which may be more than expected, or fewer after a timeout
    */
   public List<SyncFrame> readFrames(int expectedFrameCount, Duration timeout, Duration idleTime)
       throws IOException {

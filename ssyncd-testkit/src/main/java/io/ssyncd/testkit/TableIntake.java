@@ -42,8 +42,8 @@ public final class TableIntake implements Intake {
   }
 
   /**
-   * Applies a mutation as if another member had committed it. The mutation is not recorded as
-   * offered.
+   * Applies a mutation as if another member had committed it. The mutation does not appear in
+   * {@link #offeredMutations}.
    */
   public synchronized void apply(Mutation mutation) {
     long index = table.appliedIndex() + 1;
@@ -74,8 +74,9 @@ public final class TableIntake implements Intake {
   }
 
   /**
-   * Simulates a cluster in which all members support labels, so that {@link #readsLabels} returns
-   * true. A label identifies a service or backend independently of its position in pound.cfg.
+   * Simulates a cluster in which all members support stable service and backend IDs, which do not
+   * depend on the order in pound.cfg. These IDs are also called labels, and {@link #readsLabels}
+   * then returns true.
    */
   public void enableStableServiceAndBackendIds() {
     labelsEnabled = true;

@@ -23,9 +23,7 @@ public final class HandoverResponse extends JsonView {
     return json().hasNonNull(FORCED);
   }
 
-  /**
-   * Returns the reason for which the daemon would have refused the command without {@code --force}.
-   */
+  /** Returns why the daemon would have refused the command without {@code --force}. */
   public String refusalReasonOverriddenByForce() {
     return stringField(FORCED);
   }

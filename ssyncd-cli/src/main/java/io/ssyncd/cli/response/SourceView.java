@@ -37,9 +37,9 @@ public final class SourceView extends ScopeView {
   }
 
   /**
-   * Returns how many local records this member left unreplicated when it became the leader. These
-   * records already existed in its Pound or kernel at that time. A setting such as {@code
-   * http.adopt} decides whether a new leader replicates them.
+   * Returns how many records this member found in its Pound or kernel when it became the leader,
+   * but did not replicate. A setting such as {@code http.adopt} decides whether a new leader
+   * replicates such existing records.
    */
   public long localRecordsLeftUnreplicatedAtElection() {
     return field("notAdopted").asLong();

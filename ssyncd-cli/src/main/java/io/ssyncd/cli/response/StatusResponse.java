@@ -62,12 +62,11 @@ public final class StatusResponse extends ClusterView {
   }
 
   /**
-   * Returns the status of writing replicated records to one local destination: a Pound farm, all
-   * xt_recent tables or all nftables maps. If the response has no such status, the result is an
-   * empty view.
+   * Returns the status of this member's writes to one Pound farm, to all xt_recent tables or to all
+   * nftables maps. If the response lacks this status, all fields of the result are missing.
    *
-   * @param sourceStatusIndex the position of the same farm, tables or maps in {@link
-   *     #localChangeSourceStatuses}
+   * @param sourceStatusIndex an index into {@link #localChangeSourceStatuses}; selects the farm,
+   *     tables or maps
    */
   public LocalWriteStatus localWriteStatusAt(int sourceStatusIndex) {
     return new LocalWriteStatus(field(SINKS).path(sourceStatusIndex));
@@ -95,8 +94,8 @@ public final class StatusResponse extends ClusterView {
     }
 
     /**
-     * Returns the location of the virtual IP address, such as {@code here} for this host. The
-     * default is {@code unwatched}, which means that the daemon monitors no VIP.
+     * Returns where the VIP is, such as {@code here} if this host holds it. Returns {@code
+     * unwatched} if the daemon monitors no VIP or the field is missing.
      */
     public String vipLocation() {
       return stringField("vip", "unwatched");
@@ -157,8 +156,8 @@ public final class StatusResponse extends ClusterView {
     }
 
     /**
-     * Returns a status whose fields are all missing. It stands for a farm, table or map that has no
-     * write status on this member.
+     * Returns a placeholder whose fields are all missing. Use it when this member reports no write
+     * status for a farm, table or map.
      */
     public static LocalWriteStatus emptyView() {
       return new LocalWriteStatus(MissingNode.getInstance());

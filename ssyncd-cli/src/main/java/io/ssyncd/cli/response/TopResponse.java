@@ -91,8 +91,9 @@ public final class TopResponse extends ClusterView {
     }
 
     /**
-     * Returns the milliseconds from when the responding member learned of the leader change until
-     * the new leader began to replicate local changes, such as new sessions in its Pound.
+     * Returns how many milliseconds the new leader took to start replicating its local changes,
+     * such as new Pound sessions. The time starts when the responding member learned of the leader
+     * change.
      */
     public long replicationStartDelayMs() {
       return field(INGESTING_MS).asLong();

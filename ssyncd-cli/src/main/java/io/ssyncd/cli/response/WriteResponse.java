@@ -39,10 +39,7 @@ public final class WriteResponse extends JsonView {
     return field("lastKnown").asBoolean();
   }
 
-  /**
-   * Returns how stale this member's copy of the replicated state may be: the milliseconds since the
-   * copy was last known to be current.
-   */
+  /** Returns the milliseconds since this member's replica was last known to be up to date. */
   public long millisSinceLocalReplicaWasUpToDate() {
     return field("stateAgeMs").asLong();
   }

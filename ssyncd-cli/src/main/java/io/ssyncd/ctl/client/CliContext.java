@@ -127,8 +127,8 @@ public final class CliContext {
   }
 
   /**
-   * Sends a request to the daemon and waits for its result. Meanwhile, a progress line on the
-   * terminal shows the step that the daemon is working on.
+   * Sends a request to the daemon and waits for the result. During the wait, a progress line on the
+   * terminal shows the daemon's current step.
    *
    * @param progressLabel the label of the progress line
    */
@@ -141,11 +141,10 @@ public final class CliContext {
   }
 
   /**
-   * Sends a request to the daemon, followed by the content of a file, and waits for the result with
-   * a long timeout.
+   * Sends a request and a file's contents to the daemon. Waits for the result with a long timeout.
    *
    * @param body the file to send
-   * @param activity the label of the progress line that the terminal shows meanwhile
+   * @param activity the label of the progress line that the terminal shows during the wait
    */
   public DaemonResponse upload(ObjectNode request, Path body, String activity)
       throws ControlException {
@@ -165,7 +164,8 @@ public final class CliContext {
   }
 
   /**
-   * Prompts for confirmation. Without a terminal on standard input, it returns true at once.
+   * Asks the operator for confirmation and returns whether to proceed. Returns true without asking
+   * if standard input is not a terminal.
    *
    * @param messageIfDeclined the message to print if the operator declines
    */

@@ -42,7 +42,7 @@ public final class ControlClient {
   /** Stops the stream of response items early. */
   public interface StreamStopper {
     /**
-     * Requests the daemon to send no more items. The final result still arrives.
+     * Asks the daemon to stop sending items. The daemon still sends the final result.
      *
      * @throws IOException if the connection to the daemon is closed
      */

@@ -28,9 +28,8 @@ final class EmptyResultNotice implements ItemPrinter {
   }
 
   /**
-   * Returns a printer that forwards items to {@code out}, and prints a notice on standard error if
-   * there were no items. The notice is wanted only on a terminal or for a named nftables map; in
-   * other cases, this method returns {@code out} itself.
+   * Wraps {@code out} so that an empty listing prints a notice on standard error. In a script,
+   * returns {@code out} unwrapped unless the command names an nftables map.
    *
    * @param scope the farm, table or map that the command names, if any
    */

@@ -25,8 +25,8 @@ import java.util.Set;
  */
 final class WriteReportPrinter {
   /**
-   * An age above this threshold is printed as unknown, because such an age results from a timestamp
-   * that was never recorded.
+   * Ages above this threshold are printed as unknown. Such a large age means that the timestamp was
+   * never set.
    */
   private static final Duration UNKNOWN_AGE_THRESHOLD = Duration.ofDays(3650);
 

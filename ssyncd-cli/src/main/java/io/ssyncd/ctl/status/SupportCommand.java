@@ -74,8 +74,8 @@ public final class SupportCommand extends BaseCommand {
       Pattern.compile("(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: ).*");
 
   /**
-   * Matches the arguments of a hook command, which are removed because they may contain access
-   * tokens.
+   * Matches a hook command that has arguments. The support archive omits the arguments, because
+   * they may contain access tokens.
    */
   private static final Pattern HOOK_ARGUMENTS =
       Pattern.compile("^\\[([^,\\]]*), .*\\]$", Pattern.DOTALL);

@@ -48,12 +48,11 @@ public final class FarmAndTableStatusText {
   }
 
   /**
-   * One row of the status output, for one Pound farm, xt_recent table or nftables map.
+   * One row of the status output, for one Pound farm, xt_recent table or nftables map. If this
+   * member does not report one of the two statuses, all fields of that status are missing.
    *
-   * @param source the status of reading changes from the local Pound or kernel; an empty view if
-   *     this member reports none
-   * @param localWriteStatus the status of writing replicated records to the local Pound or kernel;
-   *     an empty view if this member reports none
+   * @param source the status of reading changes from the local Pound or kernel
+   * @param localWriteStatus the status of writing replicated records to the local Pound or kernel
    */
   private record FarmOrTableRow(
       String name, long recordCount, SourceView source, LocalWriteStatus localWriteStatus) {

@@ -21,12 +21,11 @@ public final class DatasetServiceFactory {
   private DatasetServiceFactory() {}
 
   /**
-   * Creates the dataset replication service for a member that has not started yet.
+   * Creates the dataset replication service. Call this method before the member starts.
    *
-   * @param hooks runs the operator's hook programs, which start and stop the applications that
-   *     write to the datasets
-   * @param registerService a callback that registers the datasets' replicated state machine with
-   *     the member
+   * @param hooks runs the operator's programs that start and stop the applications using the
+   *     datasets
+   * @param registerService registers the new service with the member
    */
   public static OptionalService create(
       Settings settings, HookRunner hooks, Consumer<ClusterService> registerService) {

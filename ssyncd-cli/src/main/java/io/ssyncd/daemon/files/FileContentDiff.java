@@ -40,13 +40,13 @@ final class FileContentDiff {
   private int chars;
 
   /**
-   * Prepares line diffs between an earlier state of a file set and this host's current files.
+   * Prepares line diffs between a baseline and this host's current files.
    *
-   * @param before the list of files in the state to compare with
-   * @param live the list of this host's current files
-   * @param requiredReadBits the file mode bits "group read", "others read" or both. The client sees
-   *     a file's contents only if the file has one of these bits. With 0, the client sees all
-   *     contents.
+   * @param before the baseline's file list
+   * @param live this host's current file list
+   * @param requiredReadBits a mask of {@link FileReadPermissions#GROUP} and {@link
+   *     FileReadPermissions#OTHERS}. A file's contents are shown only if the file has one of these
+   *     read permissions. Pass 0 to show all contents.
    */
   FileContentDiff(
       FileSets sets, FileSet set, Manifest before, Manifest live, int requiredReadBits) {
@@ -58,8 +58,8 @@ final class FileContentDiff {
   }
 
   /**
-   * Adds the line diff to the file's JSON object, or the reason why the diff is hidden. Adds
-   * nothing if the contents are equal.
+   * Adds a line diff to the file's JSON object. If the file is private or a size limit is exceeded,
+   * adds the reason for omitting the diff instead. Adds nothing if the contents are equal.
    */
   void addDiff(ObjectNode file, TreeDiff.Change change) {
     TreeEntry old = regularFileOrNull(change.before());

@@ -21,9 +21,9 @@ final class FileReadPermissions {
   static final int OTHERS = 04;
 
   /**
-   * Maps each directory to a mask that says who can enter the directory and all its ancestors:
-   * {@link #GROUP}, {@link #OTHERS}, both or neither. The mask uses the positions of the read bits,
-   * not the execute bits, so that it can be ANDed directly with a file's mode.
+   * For each directory, who besides the owner can enter it and all its ancestors: {@link #GROUP},
+   * {@link #OTHERS}, both or neither. The values are read bits, so ANDing one with a file's mode
+   * tells who can read that file.
    */
   private final Map<String, Integer> readBitsByDirectory = new HashMap<>();
 
@@ -36,9 +36,8 @@ final class FileReadPermissions {
     readBitsByDirectory.put("", maskOfWhoCanEnterDirectoryAndAncestors(root));
     for (TreeEntry entry : tree.entries()) {
       if (entry.type() == TreeEntry.Type.DIRECTORY) {
-        // A file is readable only by users who have execute (x) permission on its directory. Shift
-        // the directory's x bits left into the positions of the read (r) bits, so that the result
-        // can be ANDed with a file's mode.
+        // Reading a file requires execute (x) permission on its directory. Convert the directory's
+        // x bits to read (r) bits, so that they can be ANDed with the file's mode.
         int searchBits = (entry.mode() << 2) & (GROUP | OTHERS);
         readBitsByDirectory.put(entry.path(), maskOfWhoCanEnterParentDirectory(entry) & searchBits);
       }

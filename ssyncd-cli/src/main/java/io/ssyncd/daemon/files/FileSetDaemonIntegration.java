@@ -30,9 +30,10 @@ public final class FileSetDaemonIntegration implements OptionalService {
   }
 
   /**
-   * Creates an instance for the node's file set service. Close the node before closing the result.
+   * Connects the file set service in {@code services} to the daemon. Close the member before
+   * closing the returned object.
    *
-   * @param services the node's services, one of which must implement {@link FileSets}
+   * @param services the member's services, one of which must implement {@link FileSets}
    */
   public static FileSetDaemonIntegration fromServices(List<ClusterService> services) {
     return new FileSetDaemonIntegration(

@@ -25,12 +25,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Handles {@code files-diff}, which compares this host's files with a published version or with
- * another member. File contents are shown according to the client's access role:
+ * another member. The client's access role decides which files' contents it sees:
  *
  * <ul>
  *   <li>Read-only clients ({@code control.viewers}) see world-readable files.
- *   <li>Other clients also see group-readable files.
- *   <li>Root and the daemon's user see all files if they pass {@code --reveal}.
+ *   <li>All other clients see world-readable and group-readable files.
+ *   <li>With {@code --reveal}, root and the daemon's user see all files.
  * </ul>
  */
 final class FileSetDiffHandler extends SingleFileSetHandler {

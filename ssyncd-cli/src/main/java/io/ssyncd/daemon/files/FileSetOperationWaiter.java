@@ -42,8 +42,9 @@ final class FileSetOperationWaiter {
   }
 
   /**
-   * Rethrows the failure if a handler can report it to the client. Any other failure is a bug. Such
-   * a failure is wrapped in an IllegalStateException and returned, so that the caller can throw it.
+   * Rethrows an expected failure, so that the handler can report it to the client.
+   *
+   * @return for an unexpected failure (a bug), an IllegalStateException for the caller to throw
    */
   private static IllegalStateException rethrowIfReportableToClient(Throwable cause)
       throws RefusedException, LogUnavailableException {

@@ -13,8 +13,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Handles {@code files-status}, which reports whether all members have the same files. Uses the
- * members' last reports, or a new scan if the request asks for verification.
+ * Handles {@code files-status}, which reports whether all members have the same files. By default,
+ * the result is based on each member's last report. If the request asks for verification, the files
+ * are scanned again.
  */
 public final class FileSetStatusHandler implements ControlHandler {
   private final FileSets sets;

@@ -23,9 +23,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class LegacyCommandTranslator {
   /**
-   * The maximum total size of all responses to the legacy C++ ssyncdctl that are in memory at once.
-   * A response is truncated when this limit is reached. The legacy tool can read a single response
-   * of this size.
+   * The limit on the combined size of the buffered responses to the legacy C++ ssyncdctl. A
+   * response that would exceed the limit is truncated. The limit is small enough for the legacy
+   * tool to read any response.
    */
   static final int MAX_BYTES = 64 * 1024 * 1024;
 
@@ -215,8 +215,8 @@ public final class LegacyCommandTranslator {
     }
 
     /**
-     * Returns true if no replication of this record type (Pound sessions or xt_recent entries) was
-     * running before the command.
+     * Returns whether all replication of the command's record kind (Pound sessions or xt_recent
+     * entries) was stopped before the command ran.
      */
     boolean wasReplicationStoppedBeforeCommand() {
       return result.path("first").asBoolean();

@@ -22,8 +22,8 @@ final class DatasetLocationValidator {
   private static final Pattern COMPONENT = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.:-]*");
 
   /**
-   * ZFS allows 255 characters. The remainder is reserved for the names of child datasets and
-   * snapshots.
+   * The maximum length of a configured ZFS dataset name. ZFS allows 255 characters, but ssyncd must
+   * leave space to append the names of child datasets and snapshots.
    */
   private static final int MAX_ZFS_NAME_LENGTH = 128;
 

@@ -70,7 +70,7 @@ final class ReplicatedPathValidator {
   }
 
   /**
-   * Forbids every replicated directory from containing the file.
+   * Registers a file that must not be inside any file set or dataset.
    *
    * @param name describes the file in error messages, after the words "must not contain"
    */

@@ -56,12 +56,7 @@ public record Settings(
     values = Collections.unmodifiableSortedMap(unprefixedValues);
   }
 
-  /**
-   * Returns a copy with the given node configuration and warnings.
-   *
-   * @param other the node configuration of the copy
-   * @param newWarnings the warnings of the copy
-   */
+  /** Returns a copy of these settings with the node configuration and the warnings replaced. */
   public Settings with(NodeConfig other, List<Warning> newWarnings) {
     return new Settings(
         other,

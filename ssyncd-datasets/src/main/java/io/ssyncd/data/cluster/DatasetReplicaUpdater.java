@@ -50,9 +50,9 @@ final class DatasetReplicaUpdater {
   }
 
   /**
-   * Returns whether the last replication cycle could not prepare the local disk. The preparation
-   * frees the location of the writable dataset and rolls back a diverged replica. A failover to
-   * this member needs the same preparation, so it would fail too.
+   * Returns whether the last replication cycle failed to clear the location where applications use
+   * the dataset, or to roll back a diverged replica. A failover to this member needs the same
+   * steps, so it would fail too.
    */
   boolean hasFailedToPrepareLocalDisk() {
     return livePathBlocked;
@@ -115,9 +115,8 @@ final class DatasetReplicaUpdater {
       local.prune(now, heldGeneration);
       if (mode
           == SyncMode
-              // In periodic replication, check the minimum free space (data.min-free) even if no
-              // snapshot was pulled. The check deletes an old snapshot if space is low, and another
-              // dataset may need that space.
+              // If free space is below data.min-free, this check deletes an old snapshot. Run the
+              // check even if nothing was pulled, because another dataset may need the space.
               .ROUTINE) {
         local.requireFreeSpace(now, cluster::isReachable);
       }

@@ -195,10 +195,9 @@ final class DatasetSupervisor {
     for (String set : workers.keySet().stream().filter(view::isLiveOnLeader).toList()) {
       boolean knownIncomplete = view.leaderHasUnreplicatedParts(set, cluster.requireCatalogue(set));
       try {
-        // Cancel the leadership transfer if this snapshot reveals a new mount or subvolume inside
-        // the dataset. Such data is not replicated, so the next leader would lack it. Check this
-        // here, because the mount or subvolume was still unknown when the next leader was judged
-        // ready.
+        // Cancel the leadership transfer if the snapshot reveals a new mount or subvolume inside
+        // the dataset. Its data is not replicated, so the successor would lack it. The earlier
+        // check of the successor's readiness could not take it into account.
         if (takeSnapshotOnLeader(set).hasUnreplicatedParts() && !knownIncomplete) {
           throw DatasetException.refused(
               "The handover was cancelled, because dataset "

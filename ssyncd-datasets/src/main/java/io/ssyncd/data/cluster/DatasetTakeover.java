@@ -30,8 +30,8 @@ final class DatasetTakeover {
   private final DatasetCatalogue catalogue;
 
   /**
-   * Limits the transfers of this failover. It is separate from the throttle of regular replication,
-   * so that an unavailable dataset never waits for another dataset's full transfer.
+   * Limits the transfers of this failover. Regular replication uses another throttle, so that its
+   * long transfers cannot delay the failover while the dataset is offline.
    */
   private final TransferThrottle throttle;
 

@@ -308,10 +308,10 @@ final class DatasetWorker {
         local.disk.checkHostRequirements();
       }
       local.disk.recoverInterruptedOperations(catalogue.epoch());
-      // Determine whether this member has usable data: the writable dataset or a complete replica.
-      // If an operator has replaced the writable dataset on the current leader with another one,
-      // the replacement counts too. The member therefore stays leader, and the operator can run
-      // "ssyncdctl data start --force" on it.
+      // This member has usable data if it has the writable dataset or a complete replica. On the
+      // current leader, accept the writable dataset even if its ID has changed, which means that an
+      // operator replaced it. The member can then stay leader until the operator runs "ssyncdctl
+      // data start --force".
       String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveDatasetId() : null;
       state.hasData =
           (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveId())))

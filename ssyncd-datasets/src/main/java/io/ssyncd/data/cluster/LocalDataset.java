@@ -129,9 +129,9 @@ final class LocalDataset {
   }
 
   /**
-   * Frees the location at which applications use the dataset, by taking offline whatever dataset is
-   * there. If that is the replicated dataset, its changes since the last snapshot are saved in a
-   * local snapshot that is not replicated.
+   * Takes offline whichever dataset is at the location that applications use. If it is the
+   * replicated dataset, saves its latest changes in a local-only snapshot and turns it into a
+   * replica.
    */
   void takeLiveDatasetOffline(DatasetCatalogue catalogue) throws IOException {
     if (disk.liveDatasetId() == null) {
@@ -139,8 +139,8 @@ final class LocalDataset {
     }
     disk.takeOffline(catalogue.epoch());
     if (disk.liveDatasetId()
-        // Unrelated data has been moved away by takeOffline and no longer has an ID here. A
-        // remaining ID therefore belongs to the replicated dataset, which needs a final snapshot.
+        // If the dataset was not the replicated one, takeOffline has moved it to a backup and the
+        // ID is now null. Otherwise it is the replicated dataset, and needs a final snapshot.
         != null) {
       List<DatasetSnapshot> held = disk.snapshots();
       GenerationName last = nextGenerationName(0, catalogue.newest().name().number(), held);
@@ -154,7 +154,7 @@ final class LocalDataset {
 
   /**
    * Rolls the replica back to the last snapshot that it has in common with the leader's dataset.
-   * Later local data is set aside for the operator instead of being deleted.
+   * Newer local data is moved to a backup (a preserved copy) instead of being deleted.
    */
   void rollBackToLastSnapshotSharedWithLeader(DatasetCatalogue catalogue) throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();

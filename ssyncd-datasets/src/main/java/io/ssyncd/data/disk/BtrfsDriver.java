@@ -130,10 +130,10 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   /**
-   * Excludes from replication the snapshots that inherited their btrfs "received UUID" from their
-   * source subvolume, as those of ssyncd 1.0.0 did. Such snapshots all have the same UUID, so they
-   * can be neither sent nor told apart. They are kept for the operator, because their data may
-   * exist on no other member.
+   * Moves snapshots with an ambiguous ID to a backup (a preserved copy). Snapshots taken by ssyncd
+   * 1.0.0 could inherit the btrfs "received UUID" of their source subvolume. Snapshots that share
+   * this UUID cannot be told apart or sent. They are not deleted, because their data may exist only
+   * on this member.
    */
   private void setAsideSnapshotsSharingReceivedUuid(long epoch) throws IOException {
     List<GenerationName> inherited =
@@ -281,8 +281,8 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public String prepareToPromoteReplica(GenerationName newest, long epoch) throws IOException {
-    // Free the location of the writable dataset now, before the failover is committed to the Raft
-    // log. If the existing data cannot be moved away, the failover can then still be aborted.
+    // Clear the path of the writable subvolume before the failover is committed to the Raft log, so
+    // that the failover can still be aborted if this step fails.
     moveExistingDataAwayFromLivePath(epoch);
     preservedCopies.preserve(offlinePath, epoch);
     lastTaken = null;

@@ -54,8 +54,8 @@ final class BtrfsPreservedCopies {
   }
 
   /**
-   * Moves the subvolume, directory or file at a path aside, and keeps it until an operator drops
-   * it. Does nothing if the path does not exist.
+   * Moves the subvolume, directory or file at a path to a backup (a preserved copy), which stays
+   * until an operator drops it. Does nothing if the path does not exist.
    */
   void preserve(Path path, long epoch) throws IOException {
     if (!Files.exists(path, NOFOLLOW_LINKS)) {
@@ -91,8 +91,9 @@ final class BtrfsPreservedCopies {
   }
 
   /**
-   * Moves snapshots, given oldest first, into one preserved copy. The newest snapshot is renamed to
-   * the name of that copy, and each older one to the same name plus a suffix.
+   * Moves snapshots, given oldest first, into one backup (a preserved copy). For example, the
+   * newest snapshot becomes {@code www.lost-7}, and an older one becomes {@code
+   * www.lost-7@ssyncd-6-812}.
    */
   void preserveSnapshots(List<Map.Entry<GenerationName, Path>> snapshots, long epoch)
       throws IOException {

@@ -28,8 +28,8 @@ final class CommandOutputCache {
   }
 
   /**
-   * Clears the cache at the start of a replication cycle or request. Caching is disabled until the
-   * first call.
+   * Clears the cache, and enables caching if this is the first call. Called at the start of each
+   * replication cycle and each request.
    */
   synchronized void enableAndClear() {
     enabled = true;

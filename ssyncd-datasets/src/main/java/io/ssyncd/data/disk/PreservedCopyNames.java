@@ -3,8 +3,9 @@ package io.ssyncd.data.disk;
 import java.util.Collection;
 
 /**
- * Generates and recognises the names of a dataset's preserved copies, such as {@code www.lost-7}
- * and then {@code www.lost-7-2}.
+ * Generates and recognises the names of preserved copies, which are backups of data that ssyncd
+ * would otherwise overwrite or delete. An example is {@code www.lost-7}, or {@code www.lost-7-2} if
+ * that name is taken.
  */
 record PreservedCopyNames(String datasetName) {
   boolean isPreservedCopyName(String name) {
@@ -12,8 +13,8 @@ record PreservedCopyNames(String datasetName) {
   }
 
   /**
-   * Returns an unused name, such as {@code www.lost-7}, for data that is set aside for the
-   * operator. Such data is kept because no other member may have it.
+   * Returns an unused name, such as {@code www.lost-7}, for a backup of data that may exist only on
+   * this member.
    */
   String newUnreplicatedCopyName(long epoch, Collection<String> usedNames) {
     return firstUnusedName(datasetName + ".lost-" + epoch, usedNames);

@@ -24,8 +24,8 @@ final class SafeToDeleteProof {
   }
 
   /**
-   * Returns a proof that data which was set aside for the operator may be deleted, because the
-   * operator has asked to drop it.
+   * Allows the deletion of a backup (a preserved copy) that the operator has asked to drop. The
+   * returned proof is invalid if {@code name} is not the name of such a backup.
    */
   static SafeToDeleteProof forCopyDroppedByOperator(PreservedCopyNames copyNames, String name) {
     return new SafeToDeleteProof(name, List.of())

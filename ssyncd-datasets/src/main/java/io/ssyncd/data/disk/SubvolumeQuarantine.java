@@ -86,9 +86,9 @@ final class SubvolumeQuarantine {
   }
 
   /**
-   * Checks each formerly writable subvolume that awaits deletion. Keeps the subvolume as a
-   * preserved copy if it has changed since its last snapshot, or deletes it if the waiting period
-   * is over.
+   * Processes the formerly writable subvolumes that await deletion. A subvolume that has changed
+   * since its last snapshot is kept as a backup (a preserved copy). An unchanged one is deleted
+   * once its waiting period is over, or once a newer subvolume awaits deletion.
    */
   void deleteOrPreserveQuarantinedSubvolumes(long epoch) throws IOException {
     SortedMap<Long, Path> all = new TreeMap<>();

@@ -41,8 +41,8 @@ final class ZfsCleanup {
 
   /**
    * Destroys the datasets that an interrupted transfer left in the staging area, where new datasets
-   * are received before they move into the replica. If any of them also holds other data, all are
-   * kept for the operator instead.
+   * are received. If any of them holds data that did not come from that transfer, the entire
+   * staging area is kept as a backup (a preserved copy) instead.
    */
   void discardStagedDatasets(long epoch) throws IOException {
     if (!pool.exists(pool.incoming)) {
@@ -74,10 +74,10 @@ final class ZfsCleanup {
   }
 
   /**
-   * Rolls a dataset back to a snapshot, provided that all later snapshots come from incomplete
-   * transfers.
+   * Rolls a dataset back to a snapshot, provided that only the remains of incomplete transfers
+   * would be lost.
    *
-   * @return false if the dataset has other data; it is then unchanged
+   * @return false if any other data would be lost; the dataset is then unchanged
    */
   boolean rollBackIfNoDataIsLost(String dataset, SnapshotOrBookmark to) throws IOException {
     pool.invalidateCache();

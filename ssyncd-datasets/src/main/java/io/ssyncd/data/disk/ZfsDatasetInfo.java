@@ -54,8 +54,8 @@ record ZfsDatasetInfo(
   record SnapshotOrBookmark(
       String name, String guid, long creationTxg, @Nullable String targetPath, boolean held) {
     /**
-     * Returns the generation of this snapshot or bookmark, or an empty result if another tool
-     * created it.
+     * Returns the epoch and sequence number from the name of this snapshot or bookmark. Returns
+     * empty if ssyncd did not create it.
      */
     Optional<GenerationName> generation() {
       return GenerationName.fromSnapshotName(

@@ -181,9 +181,9 @@ final class ZfsDriver implements DatasetDriver {
       throw new DatasetException(
           DatasetException.FailureReason.BUSY, pool.live + " is in use by " + overlay.get());
     }
-    // A failover renames the replica to the live name, which applications use. The replicated
-    // dataset therefore never exists under both names. If the replica still exists, the dataset
-    // with the live name is an unrelated one.
+    // The replicated dataset has either the replica's name or the live name (the one that
+    // applications use), because a failover renames it. If the replica exists, the dataset with the
+    // live name must be a different one that ssyncd does not replicate.
     boolean isUnrelatedDataset = pool.exists(pool.replica);
     if (!isUnrelatedDataset) {
       for (ZfsDatasetInfo part :

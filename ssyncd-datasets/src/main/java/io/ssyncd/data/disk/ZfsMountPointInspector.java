@@ -110,8 +110,8 @@ final class ZfsMountPointInspector {
   }
 
   /**
-   * Moves aside any local files that mounting the dataset would hide, and keeps them for the
-   * operator. Throws with {@link DatasetException.FailureReason#REFUSED} if some cannot be moved.
+   * Moves any local files that mounting the dataset would hide to a backup (a preserved copy).
+   * Throws with {@link DatasetException.FailureReason#REFUSED} if some cannot be moved.
    */
   void preserveStrayFiles(long epoch) throws IOException {
     List<String> strays = mountPointsWithStrayFiles();
@@ -145,9 +145,9 @@ final class ZfsMountPointInspector {
   }
 
   /**
-   * Returns the mount points at which neither the live dataset nor its replica is mounted, and
-   * which are therefore plain directories of the host. Omits mount points that lie below another
-   * mount point of the dataset.
+   * Returns the dataset's top-level mount points that are currently plain directories, because
+   * neither the writable dataset nor its replica is mounted there. A mount point is top-level if it
+   * is not below another mount point of the dataset.
    */
   private List<MountPoint> findUnmountedTopLevelMountPoints() {
     List<Path> mounted =

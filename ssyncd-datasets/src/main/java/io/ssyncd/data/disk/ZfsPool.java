@@ -148,8 +148,8 @@ final class ZfsPool {
   }
 
   /**
-   * Returns the names of the direct children of {@link #copies}. That ZFS dataset is the parent of
-   * all replicas, and of the data that was set aside for the operator.
+   * Returns the names of the direct children of {@link #copies}, the ZFS dataset that contains all
+   * replicas and all backups of unreplicated data (preserved copies).
    */
   List<String> listReplicaAndPreservedCopyNames() throws IOException {
     return cachedQueryIfExists(

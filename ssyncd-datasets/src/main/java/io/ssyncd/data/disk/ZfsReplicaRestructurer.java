@@ -47,8 +47,8 @@ final class ZfsReplicaRestructurer {
   }
 
   /**
-   * Rolls the replica back to the given snapshot without losing later data. The current replica is
-   * set aside for the operator, and a clone of the snapshot becomes the new replica.
+   * Rolls the replica back to the given snapshot without losing newer data. The current replica is
+   * kept as a backup (a preserved copy), and a clone of the snapshot becomes the new replica.
    */
   void rollBackReplicaPreservingNewerData(GenerationName targetSnapshot, long epoch)
       throws IOException {
@@ -57,8 +57,8 @@ final class ZfsReplicaRestructurer {
   }
 
   /**
-   * Sets the entire replica aside for the operator, and marks it as the most recently replaced
-   * replica.
+   * Renames the entire replica to a backup (a preserved copy), and marks that backup as the newest
+   * former replica.
    */
   void preserveEntireReplica(long epoch) throws IOException {
     for (String earlier : listPreservedFormerReplicas()) {
@@ -85,8 +85,8 @@ final class ZfsReplicaRestructurer {
   }
 
   /**
-   * Returns the datasets of the former replica that was most recently replaced as a whole and set
-   * aside for the operator. The list is empty if there is no such replica.
+   * Returns the datasets in the newest backup that {@link #preserveEntireReplica} made, or an empty
+   * list if there is none.
    */
   List<ZfsDatasetInfo> listDatasetsOfNewestFormerReplica() throws IOException {
     for (String dataset : listPreservedFormerReplicas()) {

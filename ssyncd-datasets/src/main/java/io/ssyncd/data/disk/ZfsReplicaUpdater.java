@@ -45,8 +45,9 @@ final class ZfsReplicaUpdater {
   private static final int MAX_ATTEMPTS = 4;
 
   /**
-   * The maximum number of former replicas kept as preserved copies. At this limit, a failing
-   * incremental transfer is no longer replaced by a full transfer, which could fill the pool.
+   * The maximum number of old replicas that are kept as backups after a full transfer has replaced
+   * them. At this limit, ssyncd stops falling back to full transfers, because more backups could
+   * fill the pool.
    */
   private static final int MAX_REPLACED_COPIES = 2;
 
@@ -242,8 +243,8 @@ final class ZfsReplicaUpdater {
   }
 
   /**
-   * Throws if too many former replicas are preserved, because a recurring failure would otherwise
-   * fill the pool with full copies.
+   * Throws if the limit on backups of old replicas is reached. Each fallback to a full transfer
+   * adds one backup, so a recurring failure could otherwise fill the pool.
    */
   private void failIfTooManyFormerReplicasAreKept() throws IOException {
     List<String> replaced = layout.listPreservedFormerReplicas();

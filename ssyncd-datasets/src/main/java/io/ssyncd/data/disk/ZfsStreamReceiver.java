@@ -41,8 +41,9 @@ final class ZfsStreamReceiver {
   private @Nullable String blockingSnapshotReason;
 
   /**
-   * Thrown if another tool took a snapshot just before the stream ended. A retry suffices; no full
-   * copy is needed.
+   * Thrown if {@code zfs receive} failed because another tool took a snapshot of the receiving
+   * dataset just before the stream ended. The same transfer can be retried; no full transfer is
+   * needed.
    */
   static final class ConcurrentSnapshotException extends IOException {
     private static final long serialVersionUID = 1;

@@ -12,12 +12,14 @@ import java.util.List;
 
 /**
  * A member's report of its conflict copies (backups of overwritten local edits) for one file set.
- * It omits the copies that an operator has dismissed. It is encoded as {@code count i32 | n u8 |
- * text[n]}, where the n texts are the lines of {@code newestCopyDescriptions}.
+ * It omits the copies that an operator has dismissed.
+ *
+ * <p>The wire format is {@code count} (i32), the number of descriptions (u8), and then each
+ * description.
  *
  * @param count the number of copies
- * @param newestCopyDescriptions one line for each of the newest copies, with the edited file, the
- *     reason why it was overwritten, and the copy's path
+ * @param newestCopyDescriptions one line for each of the newest copies. A line gives the edited
+ *     file, why it was overwritten, and the copy's path
  */
 record ConflictCopyReport(int count, List<String> newestCopyDescriptions) {
   static final ConflictCopyReport NONE = new ConflictCopyReport(0, List.of());

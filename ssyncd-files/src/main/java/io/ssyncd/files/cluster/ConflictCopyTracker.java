@@ -23,9 +23,9 @@ final class ConflictCopyTracker {
   private final FileSetContext context;
 
   /**
-   * The numbers of the successfully rolled-out versions that have already been compared with every
-   * current conflict copy (backup of an overwritten local edit). A copy is deleted if such a
-   * version has the same content.
+   * The numbers of the versions that need no further comparison with the existing conflict copies.
+   * Each successfully rolled-out version is compared with the copies, so that copies with the same
+   * content can be deleted.
    */
   private final Set<Long> compared = new HashSet<>();
 

@@ -167,8 +167,8 @@ final class FileSetBlobFetcher {
     }
 
     /**
-     * Requests the next chunk if the current one is used up, and returns whether more data is
-     * available.
+     * Fetches the next chunk of the blob if the current chunk has been read completely. Returns
+     * false at the end of the blob.
      */
     private boolean fetchNextChunkIfNeeded() throws IOException {
       while (at == chunk.length && !last) {

@@ -168,11 +168,11 @@ final class FileSetContentStore {
   }
 
   /**
-   * Returns the hashes of the manifests whose file contents the given member must keep on disk.
+   * Returns the manifest hashes of the versions whose files the given member must keep on disk.
    *
-   * <p>Members keep the contents of every version in the history. The exception is a version that
-   * was discarded before it was installed: only the member that published it keeps it, because it
-   * may have been discarded for filling another member's disk.
+   * <p>Every member keeps the versions in the history. However, a version that was dropped before
+   * installation is kept only by its publisher, because it may be too large for the other members'
+   * disks.
    */
   Set<Hash> manifestsRetainedBy(String member) {
     return manifestHashesOfMatchingVersions(

@@ -12,8 +12,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A request about file sets from one member to another. The wire format is: kind u8 | set | number
- * i64 | manifest[32] | n u8 | hash[32][n].
+ * A request about file sets from one member to another.
+ *
+ * <p>The fields are encoded in the order of the record components. {@code kind} takes one byte,
+ * {@code offsetOrVersion} takes 8 bytes, and each hash takes 32 bytes. A one-byte count precedes
+ * {@code hashes}.
  *
  * @param offsetOrVersion a byte offset or a version number, depending on the kind
  * @param manifest the hash of the manifest that references the requested contents

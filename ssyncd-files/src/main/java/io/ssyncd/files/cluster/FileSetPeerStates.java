@@ -185,7 +185,8 @@ final class FileSetPeerStates {
   /**
    * Returns the members that are configured to hold a file set, whether reachable or not.
    *
-   * @param set null if this member lacks the file set; all balancers are then returned
+   * @param set this member's configuration of the file set, or null if it has none. For null, all
+   *     members except witnesses are returned
    */
   static List<ClusterLink.Member> membersHoldingSet(ClusterLink link, @Nullable FileSet set) {
     return link.members().stream()

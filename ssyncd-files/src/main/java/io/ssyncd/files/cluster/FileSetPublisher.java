@@ -38,7 +38,8 @@ final class FileSetPublisher {
   private int proposalsInFlight;
 
   /**
-   * A committed file set version for which a local publish request awaits the end of the rollout.
+   * A version that this member has published and that is still being rolled out. The publish
+   * request completes when the rollout ends.
    *
    * @param sinceNanos when the version was proposed
    */
@@ -227,14 +228,13 @@ final class FileSetPublisher {
   }
 
   /**
-   * Checks that this member may publish now, and returns the file set's version history. The member
-   * must have the current version installed, so that a new or emptied host cannot wipe the other
-   * members.
+   * Checks that this member may publish now. It must have the current version installed, so that a
+   * new or emptied host cannot wipe the other members' files.
    *
-   * <p>During a rollout, the request is deferred and null is returned, provided that this member
-   * proposed or has installed the version being rolled out. Otherwise the request is rejected.
+   * <p>If a version is being rolled out, {@link #deferOrRejectPublishRequest} handles the request.
    *
    * @param retry repeats a deferred request after the rollout
+   * @return the file set's version history, or null if the request was deferred
    */
   private @Nullable FileSetVersionHistory checkPublishAllowedOrDefer(
       Runnable retry, CompletableFuture<FileSetVersion> done) throws RefusedException {
@@ -259,11 +259,15 @@ final class FileSetPublisher {
   }
 
   /**
-   * Returns whether this member has the cluster's current file set version installed.
+   * Returns whether this member has one of these versions installed:
    *
-   * <p>Also returns true if this member still has a failed version, which the cluster has rolled
-   * back to the current one. A member may be unable to roll back, for example if an upgraded
-   * service rejects its old configuration.
+   * <ul>
+   *   <li>the cluster's current version
+   *   <li>a failed version that the cluster has rolled back to the current version
+   * </ul>
+   *
+   * <p>The second case counts because a member may be unable to roll back, for example if an
+   * upgraded service rejects its old configuration.
    */
   private boolean hasAppliedCurrentVersion(FileSetVersionHistory history) {
     FileSetVersion live = history.find(tree.liveVersion());
@@ -272,9 +276,9 @@ final class FileSetPublisher {
   }
 
   /**
-   * Postpones a publish request until the version that is being rolled out has finished its
-   * rollout. Rejects the request instead if another member published that version and this member
-   * has not installed it.
+   * Handles a publish request that arrives while a version is being rolled out. If this member
+   * published that version or has installed it, the request waits until the rollout ends. Otherwise
+   * the request is rejected.
    */
   private void deferOrRejectPublishRequest(
       FileSetVersion versionInProgress, Runnable retry, CompletableFuture<FileSetVersion> done)

@@ -131,10 +131,10 @@ final class FileSetRolloutPlanner {
         return createStateChangeEntry(live, State.BACK, member.name() + ": " + progress.reason());
       }
       if (state == null || state.liveVersion() != live.number()) {
-        // It is this member's turn to reload, but it has not installed the new version yet, for
-        // example because it was unreachable. Wait for it, unless it has refused the version or the
-        // timeout has expired. In those cases skip the member, because a refusal to prepare a
-        // version no longer stops the rollout once members have begun to install it.
+        // This member is next to reload, but has not installed the new version yet. Skip the member
+        // if it has refused the version or the timeout has expired; otherwise wait for it. A
+        // refusal does not stop the rollout here, because other members have already begun to
+        // install the version.
         if (state != null
                 && state
                     .preparationProgress()

@@ -77,9 +77,9 @@ final class FileSetStateFile {
   }
 
   /**
-   * Returns the manifest hash of a file set version, or null if it is not stored. Only two hashes
-   * are stored: those of the last installed version and of the version that it replaced. They are
-   * needed because the cluster may prune a version while this member is offline.
+   * Returns the manifest hash of a file set version, or null if it is not stored. This file stores
+   * the hashes of the last two installed versions, because the cluster may delete a version from
+   * its history while this member is offline.
    */
   @Nullable Hash manifestHashOf(long version) {
     String hash = properties.getProperty(MANIFEST + version);

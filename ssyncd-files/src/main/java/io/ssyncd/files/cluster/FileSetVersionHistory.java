@@ -43,8 +43,8 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
   }
 
   /**
-   * Returns the version that members should have installed, which is the newest one that went live
-   * and was not rolled back. Returns null if there is none.
+   * Returns the version that members should have installed, or null if there is none. It is the
+   * newest version that was approved for installation and has not been rolled back.
    */
   @Nullable FileSetVersion current() {
     FileSetVersion current = null;
@@ -149,9 +149,9 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
   }
 
   /**
-   * Returns a history without the oldest versions beyond the retention limit. Successfully
-   * rolled-out versions are counted separately, so that failed attempts never evict a version that
-   * can be restored.
+   * Returns a copy of this history without the versions that exceed the retention limit, dropping
+   * the oldest first. The limit applies separately to successfully rolled-out versions and to all
+   * others, so that failed versions never evict a good one.
    */
   private FileSetVersionHistory withoutOldestVersions() {
     List<FileSetVersion> retained = new ArrayList<>(all);

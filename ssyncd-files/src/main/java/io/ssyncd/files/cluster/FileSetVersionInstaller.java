@@ -133,8 +133,8 @@ final class FileSetVersionInstaller {
       }
       FileSetStepProgress reloaded = reloadState.progress();
       if (reloaded.version() != number && reloaded.version() != tree.liveVersion()) {
-        // The recorded result of the last service reload is outdated: its version is neither the
-        // one to install nor the installed one, for example after a rollback. Discard that result.
+        // Discard the result of the last service reload. It refers to a version that is neither
+        // installed nor about to be installed, such as one that was rolled back.
         reloadState.resetProgressToLastReloadedVersion();
       }
       failedVersion = 0;

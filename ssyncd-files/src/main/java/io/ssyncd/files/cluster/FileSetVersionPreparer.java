@@ -62,8 +62,8 @@ final class FileSetVersionPreparer {
   }
 
   /**
-   * Marks that no version is staged any more. Call this after an attempt to install the staged
-   * files, which either uses them up or may damage them.
+   * Forgets the staged version, so that the next {@link #prepare} stages its files again. Call this
+   * after every installation attempt, because the attempt moves or may damage the staged files.
    */
   void forgetStagedVersion() {
     progress = FileSetStepProgress.NONE;

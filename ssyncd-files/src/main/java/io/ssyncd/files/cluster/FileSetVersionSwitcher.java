@@ -95,11 +95,10 @@ final class FileSetVersionSwitcher {
     long base = tree.resumeInterruptedInstall();
     FileSetVersionHistory versions = context.table().historyOf(name);
     FileSetVersion own = ownVersions.findOwnVersionBasedOn(versions, base);
-    // Decide whether all existing files must be backed up as conflict copies, because local edits
-    // cannot be identified. Edits are normally found by comparing the directory with the version
-    // that this member last published. That is unreliable if the cluster has pruned that version
-    // from its history. It is also unreliable if the directory has no installed version, because
-    // the directory may then be on a different disk than before.
+    // Local edits are normally found by comparing the directory with the version that this member
+    // last published. If that comparison is unreliable, back up all existing files as conflict
+    // copies. It is unreliable if that version may no longer be in the cluster's history, or if the
+    // directory has no version installed (its disk may have been replaced).
     boolean inDoubt =
         base == 0 ? own != null : ownVersions.isProposalMissingFromPrunedHistory(versions, base);
     if (base == 0) {
@@ -181,8 +180,9 @@ final class FileSetVersionSwitcher {
         : hasLocalEditsAndIsNotRolledOut(installed)) {
       return true;
     }
-    // An interrupted installation may have left files of a newer version in the directory. Check
-    // whether such a version contained this member's edits and was rolled back.
+    // If an installation was interrupted, the directory may hold files of a version newer than
+    // installedVersion. Those files need a backup too if that version contained this member's edits
+    // and was rolled back.
     return tree.liveVersion() != installedVersion
         && versions.all().stream()
             .anyMatch(
@@ -207,9 +207,11 @@ final class FileSetVersionSwitcher {
   }
 
   /**
-   * Returns whether a user has locally made one of the file changes that lead from version {@code
-   * base} to version {@code next}. {@code detector} performs the comparison. Also returns true if
-   * the comparison fails, because a false positive only causes an unnecessary backup.
+   * Returns whether a user has made a local edit that {@code next} also makes to {@code
+   * baseVersion}. Returns true if the comparison fails, because a false positive only causes an
+   * unnecessary backup.
+   *
+   * @param detector compares the live directory with the two versions
    */
   private boolean wasIncomingChangeAlsoMadeLocally(
       long baseVersion, Manifest next, DuplicateEdits.DuplicateEditDetector detector)

@@ -44,8 +44,9 @@ final class FileSetWarnings {
   static List<Warning> clusterWideWarnings(LocalFileSets sets, String set) {
     List<Warning> all = new ArrayList<>();
     FileSetVersionHistory versions = sets.context().table().historyOf(set);
-    // Determine whether a version of this file set was ever installed. Check both the Raft log and
-    // the members' reports, because after a restart the reports arrive before the log is replayed.
+    // Find out whether any member has ever installed this file set. The version history alone is
+    // not enough, because it is incomplete until the Raft log has been replayed after a restart.
+    // The loop below therefore also checks the members' reports.
     boolean started = versions.current() != null;
     for (ClusterLink.Member member : sets.context().link().members()) {
       FileSetMemberState state = sets.peerStates().stateOf(member, set);

@@ -311,9 +311,9 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /**
-   * Records the current contents of files that a user is editing. An incoming version may later
-   * contain one of these recorded contents. The merge then knows that the local file is newer, and
-   * keeps it instead of reporting a conflict.
+   * Records the current contents of the files that a user is editing. If an incoming version later
+   * has one of the recorded contents, it holds an earlier state of the local file. The local file
+   * is then kept, and no conflict is reported.
    */
   private void recordEditHistory() {
     long began = System.nanoTime();

@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class LocalEditPublisher {
   /**
-   * The refusal reasons that may go away without any change to the files, so that publishing is
-   * retried.
+   * The reasons for which publishing may fail temporarily. After such a failure, publishing is
+   * retried even if no file has changed.
    */
   private static final Set<RefusalReason> TRANSIENT_REASONS =
       Set.of(RefusalReason.CONFLICT, RefusalReason.BUSY, RefusalReason.BOUND);
@@ -70,8 +70,9 @@ final class LocalEditPublisher {
         && !directoryDigest.equals(refusedDigest)
         && System.nanoTime() - retryAtNanos >= 0) {
       publishInProgress = true;
-      // This attempt replaces the warning about the last refused edit. If the operator returns to
-      // that edit, it must be tried again, so that the warning reappears.
+      // Forget which directory contents were last refused, because this attempt replaces the
+      // warning about them. If a user restores those contents later, publishing is then attempted
+      // again and the warning reappears.
       refusedDigest = null;
       CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
       var unused =

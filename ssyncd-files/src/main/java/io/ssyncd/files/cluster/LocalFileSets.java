@@ -18,8 +18,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The file sets that this host holds, together with their shared connection to the cluster.
- * Thread-safe.
+ * Holds a {@link FileSetWorker} for each file set on this host, and the cluster connection that the
+ * workers share. Thread-safe.
  */
 final class LocalFileSets implements AutoCloseable {
   /**
@@ -84,8 +84,8 @@ final class LocalFileSets implements AutoCloseable {
   }
 
   /**
-   * Restarts a file set with new settings, once the operations that this host started have
-   * finished.
+   * Replaces a file set's worker with one that uses the new settings. The old worker finishes its
+   * pending work first.
    */
   void reconfigure(FileSet next) {
     configured.put(next.name(), next);

@@ -51,9 +51,9 @@ final class OwnVersionTracker {
   }
 
   /**
-   * Call this before proposing a file set version to the Raft log. If the version's files come from
-   * this member's live directory, the proposal is recorded on disk. If they come from elsewhere,
-   * any earlier record of the same proposal is removed instead.
+   * Saves a proposal to disk if its files come from this member's live directory. For any other
+   * source, deletes a saved proposal with the same preceding version and manifest. Call this before
+   * proposing the version to the Raft log.
    */
   void recordProposal(long precedingVersion, Hash manifest, ProposalSource source)
       throws IOException {
@@ -67,8 +67,8 @@ final class OwnVersionTracker {
   }
 
   /**
-   * Returns the version that this member published while {@code installedVersion} was installed,
-   * provided that the published version went live and was not rolled back. Returns null otherwise.
+   * Returns the version that this member published on top of {@code installedVersion}. Returns null
+   * if there is none, if it has not been approved for installation, or if it was rolled back.
    */
   @Nullable FileSetVersion findOwnVersionBasedOn(
       FileSetVersionHistory versions, long installedVersion) {

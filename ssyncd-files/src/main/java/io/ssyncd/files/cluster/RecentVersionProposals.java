@@ -11,10 +11,10 @@ import java.util.Set;
  * Remembers the file set versions that this member has recently proposed, and where their files
  * came from.
  *
- * <p>If this member proposed a version from its live directory, it skips installing that version,
- * because the installation would overwrite newer local edits. The version is recognised by its
- * proposal, not by content alone: another version with equal content must be installed, because a
- * user may have reverted the directory meanwhile.
+ * <p>A member does not install a version that it proposed from its own live directory, because that
+ * would overwrite newer local edits. It must still install any other version with the same content,
+ * because a user may have reverted the directory since the proposal. Versions are therefore matched
+ * by proposal and not by content alone.
  *
  * <p>Not thread-safe.
  */

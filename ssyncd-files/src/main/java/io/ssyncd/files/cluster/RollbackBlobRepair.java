@@ -12,9 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Rebuilds deleted or damaged stored contents of the installed version from the live directory. If
- * those contents were lost on all members, the next version could not be rolled back. Failures are
- * only logged. Runs on the file set's thread.
+ * Repairs the blob store's copy of the installed version, using the files in the live directory. At
+ * least one member needs an intact copy, so that the cluster can roll back to this version.
+ * Failures are only logged. Runs on the file set's thread.
  */
 final class RollbackBlobRepair {
   private static final Logger log = LoggerFactory.getLogger(RollbackBlobRepair.class);

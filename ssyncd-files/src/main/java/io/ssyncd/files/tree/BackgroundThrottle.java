@@ -24,7 +24,8 @@ final class BackgroundThrottle {
   private static final long SLEEP_NANOS = 2_000_000;
 
   /**
-   * However busy the host is, a throttled thread waits at most this many times as long as it works.
+   * The maximum ratio of a throttled thread's waiting time to its working time, so that the thread
+   * makes progress even on a busy host.
    */
   private static final int MAX_WAIT_TO_WORK_RATIO = 15;
 

@@ -215,10 +215,9 @@ final class ConflictCopies {
       if (!each.hasCopy()
           && version >= each.previousVersion()
           && each.undoneOwnerAndMode().equals(UndoneChanges.describeOwnerAndMode(entry))) {
-        // This index entry reports a local deletion, owner change or mode change that an
-        // installation reverted. The rolled-out version now contains that change. Remove the index
-        // entry only if the live file shows the change too, because otherwise publishing the live
-        // file could revert the change again.
+        // An installation undid a local deletion, owner change or mode change, and this index entry
+        // reports that. The rolled-out version now contains the change. Keep the entry until the
+        // live file has the change too, because publishing that file could undo it again.
         if (each.undoneOwnerAndMode().equals(describeOwnerAndMode(root.resolve(each.path())))) {
           redone.add(each);
         } else {

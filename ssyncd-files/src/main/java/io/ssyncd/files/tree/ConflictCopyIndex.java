@@ -52,8 +52,8 @@ final class ConflictCopyIndex {
   }
 
   /**
-   * Adds a record of a displaced local edit to the index, unless the index already lists that edit.
-   * The record is durable only after {@link #sync}.
+   * Adds an overwritten local edit to the index, unless it is already listed. The addition is
+   * durable only after {@link #sync}.
    */
   void add(DisplacedEdit record) throws IOException {
     reloadIfFileChanged();

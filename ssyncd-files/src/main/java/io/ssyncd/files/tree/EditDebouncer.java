@@ -123,8 +123,8 @@ final class EditDebouncer {
   }
 
   /**
-   * Returns whether the last scan was forced because files kept changing for the maximum
-   * publication delay. Its result is published without waiting for the changes to stop.
+   * Returns whether the last scan started because the maximum publishing delay expired while files
+   * were still changing. The result of such a scan is published immediately.
    */
   boolean isScanForcedByMaxDelay() {
     return forced;

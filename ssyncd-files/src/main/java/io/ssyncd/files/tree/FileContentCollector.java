@@ -27,8 +27,8 @@ final class FileContentCollector {
   }
 
   /**
-   * Throws if more than half of the files are missing and the total number of files has decreased.
-   * Renaming files therefore passes the check.
+   * Throws if {@code next} lacks more than half of the files in {@code before}, and also has fewer
+   * files in total. The second condition allows mass renames.
    */
   static void rejectMassDeletion(Manifest before, Manifest next) throws RefusedException {
     Set<String> oldPaths = nonDirectoryPaths(before);

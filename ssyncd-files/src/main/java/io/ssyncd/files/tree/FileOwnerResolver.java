@@ -36,10 +36,11 @@ final class FileOwnerResolver {
   private final Map<String, GroupPrincipal> groups = new HashMap<>();
 
   /**
-   * Checks that all owners and groups in a manifest exist on this host and read back under the same
-   * names. Otherwise a numeric ID that has a local name, or an alias, would look like a local edit.
+   * Checks that each owner and group in a manifest exists on this host. Also assigns each one to a
+   * test file, and checks that the file then reports the same name. An alias, or a numeric ID that
+   * has a name on this host, would be reported under another name and look like a local edit.
    *
-   * @param probeDirectory a directory in which to create a test file
+   * @param probeDirectory a directory in which to create the test file
    * @throws RefusedException if an owner or group is unknown or has another name
    */
   void checkOwnerAndGroupNamesOnThisHost(Manifest manifest, Path probeDirectory)

@@ -107,9 +107,9 @@ final class FileSetExcludeRules {
   }
 
   /**
-   * Returns a manifest without the paths that this member does not replicate because of its {@code
-   * only} setting, an allowlist of top-level names. A version contains such paths if it was
-   * published without that setting.
+   * Returns a copy of the manifest with just the paths that this member's {@code only} setting
+   * allows. That setting is an allowlist of top-level names. The manifest may contain other paths
+   * if its publisher did not use the setting.
    */
   Manifest keepPathsMatchingIncludePatterns(Manifest version) {
     return only.isEmpty()

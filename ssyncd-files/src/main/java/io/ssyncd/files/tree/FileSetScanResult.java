@@ -125,9 +125,9 @@ final class FileSetScanResult {
   /**
    * Clears the error that blocks publishing because a directory has the sticky bit.
    *
-   * <p>Call this if the scanned files are only passed to the check command, and not published. The
-   * sticky bit does not matter to that command. Failing the check because of the bit would discard
-   * the local edits, and the bit would still be set afterwards.
+   * <p>Call this if the scan is used for the check command and not for publishing. That command is
+   * not affected by the sticky bit. Failing the check would needlessly discard the local edits
+   * without removing the bit.
    */
   void clearStickyBitError() {
     stickyBitError = null;

@@ -28,8 +28,8 @@ final class FileSetVersionMarkers {
   private @Nullable Object lastMountId;
 
   /**
-   * The device and inode of the file set's directory when its mount was last identified. The mount
-   * table is read again only if these values change.
+   * The device and inode of the file set's directory when the mount table was last read. The table
+   * is read again only if these values change.
    */
   private Map<String, Object> lastDirectoryId = Map.of();
 
@@ -43,8 +43,9 @@ final class FileSetVersionMarkers {
   }
 
   /**
-   * Returns the marker of the installed version, and reads it again if another disk has been
-   * mounted. If the directory is missing, returns the last known marker.
+   * Returns which version is installed in the directory. The marker file is read again if a
+   * different disk has been mounted there. If the directory is missing, returns the last known
+   * value.
    */
   FileSetVersionMarker installedVersionMarker() throws IOException {
     Object now = currentMountId();

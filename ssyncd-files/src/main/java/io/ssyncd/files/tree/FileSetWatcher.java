@@ -127,8 +127,9 @@ final class FileSetWatcher implements Closeable {
   }
 
   /**
-   * Returns whether edits may be published, because the quiet period has passed or the wait for it
-   * has timed out.
+   * Returns whether edits may be published. Normally, no file may be open for writing or have
+   * changed within the {@code settle} time. These conditions no longer apply once the maximum
+   * publishing delay has expired.
    */
   boolean isReadyToPublish() {
     processEvents();

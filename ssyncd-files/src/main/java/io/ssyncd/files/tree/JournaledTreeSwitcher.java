@@ -262,9 +262,9 @@ final class JournaledTreeSwitcher {
     if (plan.version() > installedVersion) {
       Map<String, String> remote =
           UndoneChanges.findRevertedChanges(base, trees.incoming().byPath(), merged);
-      // These are the incoming version's deletions, owner changes and mode changes that lost to
-      // local edits in the merge. Do not report a path that this member also deleted and then
-      // created again, because the new file is newer than the deletion.
+      // The map "remote" holds the incoming deletions, owner changes and mode changes that local
+      // edits have overridden. They are reported as conflicts below. Omit files that were also
+      // deleted and then recreated locally, because the new file is newer than the deletion.
       remote.keySet().removeIf(history::wasDeleted);
       conflictCopies.recordUndoneChanges(
           remote, Cause.EDITED_HERE, installedVersion, plan.version());

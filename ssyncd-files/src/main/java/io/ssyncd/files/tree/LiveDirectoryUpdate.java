@@ -255,8 +255,8 @@ final class LiveDirectoryUpdate {
   }
 
   /**
-   * Returns whether, at the time of the scan, a directory and all entries that the target version
-   * has below it already matched that version.
+   * Returns whether the scan found this directory up to date. The directory itself, and every entry
+   * below it in the target version, must have matched that version.
    */
   private boolean wasSubtreeUpToDateWhenScanned(TreeEntry directory) {
     String prefix = directory.path() + "/";

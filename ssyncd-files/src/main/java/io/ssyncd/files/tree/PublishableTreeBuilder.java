@@ -184,8 +184,8 @@ final class PublishableTreeBuilder {
   }
 
   /**
-   * Returns whether any file changed between two scans. Ignores files that keep changing, once a
-   * service reload has waited the maximum time for them.
+   * Returns whether any file changed between two scans. A continuously changing file is ignored
+   * once the time limit for waiting for it has expired.
    */
   boolean hasEditsBetween(FileSetScanResult earlier, FileSetScanResult later) {
     Set<String> edited = new HashSet<>(earlier.entries.keySet());

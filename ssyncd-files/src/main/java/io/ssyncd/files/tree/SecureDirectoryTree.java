@@ -21,8 +21,8 @@ import java.util.Set;
 
 /**
  * Modifies a directory tree without following symbolic links, by opening each directory relative to
- * its parent. Otherwise the owner of a subdirectory could make root write anywhere. Not
- * thread-safe.
+ * its parent. If links were followed, the owner of a subdirectory could redirect the daemon's
+ * writes, which run as root, to any path. Not thread-safe.
  */
 final class SecureDirectoryTree implements Closeable {
   /**
@@ -110,9 +110,9 @@ final class SecureDirectoryTree implements Closeable {
   void replace(SecureDirectoryTree metadataTree, String source, String path) throws IOException {
     writeObserver.beforeWrite("rename " + path);
     copyAclToStagedReplacement(root.resolve(path), metadataTree.root.resolve(source));
-    // First move the new file from the staging directory to the temporary name OUTGOING. The atomic
-    // exchange below puts the old file where the new file was. In the staging directory, crash
-    // recovery would mistake the old file for the new one.
+    // Move the new file out of the staging directory, to the temporary name OUTGOING, before
+    // exchanging it with the old file. A direct exchange would leave the old file in the staging
+    // directory, where crash recovery would mistake it for the new file.
     SecureDirectoryStream<Path> metadataStream = metadataTree.levels.getLast().stream();
     metadataTree.openParent(source).move(fileName(source), metadataStream, fileName(OUTGOING));
     String parent = TreeRules.parentPath(path);

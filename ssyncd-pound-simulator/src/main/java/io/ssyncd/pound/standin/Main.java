@@ -145,8 +145,8 @@ public final class Main {
   }
 
   /**
-   * Prints the message and exits the JVM. The return type only lets callers write {@code throw
-   * exit(...)}.
+   * Prints the message and exits the JVM. The method never returns. It declares an exception as its
+   * return type so that callers can write {@code throw exit(...)} to satisfy the compiler.
    */
   private static IllegalStateException exit(int status, String message) {
     System.err.println(message);

@@ -63,8 +63,8 @@ final class FirstPeerAutoJoin implements JoinService {
   }
 
   /**
-   * Returns the file that stores the name of the first host that asked to join this cluster and was
-   * added without an operator.
+   * Returns the file that stores the name of the one host that was added to this cluster
+   * automatically.
    */
   static ChecksummedFile autoAddedPeerNameFile(LogConfig config) {
     return new ChecksummedFile(config.directory(), "first-comer", 255);

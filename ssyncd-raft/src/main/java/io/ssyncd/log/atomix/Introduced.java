@@ -11,9 +11,16 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The response to a join request ({@link Introduction}). The big-endian encoding is {@code version
- * u8 = 1 | code u8 | cluster | name | member count u8 | members | text length u16 | text}, with
- * members encoded as in {@link MemberList}.
+ * The response to a join request ({@link Introduction}). The encoding is big-endian and has these
+ * fields:
+ *
+ * <ul>
+ *   <li>the format version, which is 1 (1 byte)
+ *   <li>the result code (1 byte)
+ *   <li>the cluster name and the requester's name
+ *   <li>the number of members (1 byte), then each member as in {@link MemberList}
+ *   <li>the length of the text (2 bytes), then the text
+ * </ul>
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  *

@@ -6,9 +6,16 @@ import io.ssyncd.log.atomix.codec.FieldWriter;
 import java.util.Optional;
 
 /**
- * A join request from a host that wants to become a member. The big-endian encoding is {@code
- * version u8 = 1 | hasCluster u8 | cluster (if hasCluster is 1) | name | host | port u16 | witness
- * u8}. Names are UTF-8 with a one-byte length prefix.
+ * A join request from a host that wants to become a member. The encoding is big-endian and has
+ * these fields:
+ *
+ * <ul>
+ *   <li>the format version, which is 1 (1 byte)
+ *   <li>whether a cluster name follows (1 byte), then that name if so
+ *   <li>the host's name and address, encoded like a member in {@code MemberList}
+ * </ul>
+ *
+ * <p>Names are UTF-8 with a one-byte length prefix.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  *

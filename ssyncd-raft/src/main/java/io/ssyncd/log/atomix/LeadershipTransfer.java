@@ -109,8 +109,8 @@ final class LeadershipTransfer {
   }
 
   /**
-   * If this member is the leader, tries each reachable successor in turn until a transfer succeeds
-   * or the timeout expires. Blocks meanwhile.
+   * If this member is the leader, tries to transfer leadership to each reachable successor in turn.
+   * Blocks until a transfer succeeds, all have failed, or the timeout expires.
    */
   void transferToBestSuccessor(Duration timeout) {
     if (member.raftServer.roleLeaderAndTerm().role() != Role.LEADER) {

@@ -95,12 +95,13 @@ final class LocalRaftMember {
   /**
    * Opens the log files without contacting any other member.
    *
+   * <p>This member takes ownership of {@code transport} and {@code ledgers}. If the constructor
+   * throws, the caller must stop the transport and close the files.
+   *
    * @param disk syncs the log before entries are acknowledged, or null if fsync is disabled
-   * @param transport an already listening transport; this member stops it, but the caller must if
-   *     the constructor throws
+   * @param transport a transport that is already listening
    * @param logEnd the position of the last log entry
-   * @param ledgers the vote and acknowledgement files; this member closes them, but the caller must
-   *     if the constructor throws
+   * @param ledgers the vote and acknowledgement files
    * @throws RuntimeException if Atomix cannot read the files
    */
   LocalRaftMember(
@@ -301,8 +302,8 @@ final class LocalRaftMember {
    * timeout. If this member is itself that leader, returns whether a quorum responded within that
    * time.
    *
-   * <p>The result helps to explain a leader change. Followers reject pre-votes while they have such
-   * recent contact, so an election timeout cannot have caused the change.
+   * <p>This tells a planned leadership transfer from a failover. A failover can start only after
+   * contact with the leader is lost, because followers reject pre-votes until then.
    */
   private boolean hasRecentLeaderContact(String leader) {
     Duration window =

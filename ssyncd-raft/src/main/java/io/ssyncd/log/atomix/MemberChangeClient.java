@@ -15,8 +15,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Forwards membership changes to the leader and returns the result. A leader that is to be removed
- * transfers leadership first. A request is encoded as {@code force u8 | change}, see {@link
+ * Forwards membership changes to the leader and returns the result. If the change removes the
+ * leader itself, the leader first transfers leadership.
+ *
+ * <p>A request consists of one byte for the {@code force} flag, followed by the encoded {@link
  * MemberListChange}.
  */
 final class MemberChangeClient {

@@ -72,9 +72,10 @@ public final class ProcessTracker {
   }
 
   /**
-   * Scans all processes once, and kills those that belong to the tracked program. They are
-   * recognised by an inherited environment variable. Returns true if another scan is needed,
-   * because a process was killed or a process's environment is not readable yet.
+   * Scans all processes once, and kills those that inherited the tracked program's marker variable.
+   *
+   * @return true if another scan is needed, because a process was killed or its environment is not
+   *     readable yet
    */
   private boolean scanAndKill() {
     boolean found = false;

@@ -181,8 +181,8 @@ public final class OperatorWriteExecutor {
   }
 
   /**
-   * Returns the farms and record kinds to write, in promotion order. Adds an error to the report if
-   * there are none.
+   * Returns the farms and record kinds to write, in the order in which a new leader would restore
+   * them. Adds an error to the report if there are none.
    */
   private List<LocalFeed> selectTargets(WriteReportBuilder reportBuilder) {
     WriteRequest request = reportBuilder.request();
@@ -216,8 +216,8 @@ public final class OperatorWriteExecutor {
   }
 
   /**
-   * Returns the position of a record kind in {@code order}, the order in which a new leader
-   * restores records. Kinds that are not listed sort last.
+   * Returns the position of a record kind in the order in which a new leader restores records.
+   * Kinds that {@code promotionOrder} does not list sort last.
    */
   private static int positionInWriteSequence(List<Kind> promotionOrder, Kind kind) {
     return promotionOrder.contains(kind)

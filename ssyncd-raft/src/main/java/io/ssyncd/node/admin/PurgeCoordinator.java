@@ -51,9 +51,9 @@ public final class PurgeCoordinator {
   private static final int PADDING_BYTES = 96 * 1024;
 
   /**
-   * The number of padding entries that a purge appends in addition to those that fill one log
-   * segment. The padding must force the Raft log to start a new segment, and a segment can grow
-   * slightly beyond its configured size.
+   * The number of extra padding entries that a purge appends after it has filled a log segment. A
+   * segment can grow slightly beyond its configured size, so filling it is not enough to start a
+   * new one.
    */
   private static final int EXTRA_PADDING_ENTRIES = 3;
 

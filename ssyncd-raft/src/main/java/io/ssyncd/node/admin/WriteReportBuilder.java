@@ -53,8 +53,8 @@ final class WriteReportBuilder {
   }
 
   /**
-   * Stores the log index, term, leader epoch and age of the local replica for the report. Call just
-   * before the replica is written to Pound or the kernel.
+   * Stores the local replica's current log position and age for the report. Call just before the
+   * replica is written to Pound or the kernel.
    */
   void captureLogPosition() {
     LogStatus status = raft.status();
@@ -65,9 +65,15 @@ final class WriteReportBuilder {
   }
 
   /**
-   * Returns false if the local replica is empty. Adds an error to the report if the replica is
-   * empty or older than it was before the daemon restarted. Both can happen after a start without a
-   * quorum, because the member then loads its snapshot but cannot apply later log entries.
+   * Checks whether the local replica can be written to Pound or the kernel.
+   *
+   * <ul>
+   *   <li>If it is empty, adds an error to the report and returns false.
+   *   <li>If it is older than before the daemon restarted, adds an error but returns true.
+   * </ul>
+   *
+   * <p>Both can happen after a start without a quorum, because the member can then load only its
+   * snapshot.
    */
   boolean validateReplicaAndRecordErrors() {
     if (table.appliedIndex() == 0) {

@@ -43,8 +43,8 @@ public final class LeaderClockOffset {
   static final Duration ESTIMATE_RETENTION = Duration.ofMinutes(1);
 
   /**
-   * The error that rounding both clocks to milliseconds can add to the difference between two
-   * estimates.
+   * Two estimates of the same clock offset can differ by this much, because clocks are read in
+   * whole milliseconds.
    */
   private static final long ROUNDING_ERROR_MS = 2;
 

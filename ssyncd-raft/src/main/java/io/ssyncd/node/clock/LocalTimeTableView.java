@@ -67,8 +67,8 @@ public final class LocalTimeTableView implements TableView {
         clock.aheadOfClusterTimeMillis()
             + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
     long aheadOfLeaderMs = -aheadMs.getAsLong();
-    // A small offset from the median is rounded to zero. The offset from the leader's clock is then
-    // more precise, provided that it is small too.
+    // The offset from cluster time is reported as zero whenever it is small. In that case, use the
+    // more precise offset from the leader's clock, unless that offset is large.
     return aheadOfMedianMs == 0 && Math.abs(aheadOfLeaderMs) < HostClock.LEAST_JUMP.toMillis()
         ? aheadOfLeaderMs
         : aheadOfMedianMs;

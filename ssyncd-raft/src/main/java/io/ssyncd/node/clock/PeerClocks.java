@@ -16,8 +16,8 @@ import java.util.OptionalLong;
  */
 final class PeerClocks {
   /**
-   * Clock offset estimates with a larger error are ignored. Pound's session timestamps have a
-   * resolution of one second, so such an estimate could change them needlessly.
+   * The largest acceptable error of a clock offset estimate. A less precise estimate is ignored,
+   * because it could shift Pound's session timestamps, which have a resolution of one second.
    */
   private static final Duration MAX_ERROR = Duration.ofMillis(500);
 

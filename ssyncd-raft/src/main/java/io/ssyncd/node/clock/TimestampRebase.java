@@ -94,8 +94,8 @@ public final class TimestampRebase {
   }
 
   /**
-   * Queues converted records until the ingest queue is full, and continues after those are
-   * committed.
+   * Shifts the records' timestamps to this host's clock and queues the records for the Raft log. If
+   * the queue fills up, continues once the queued records are committed.
    */
   private void submitRecordsWithShiftedTimestamps(
       List<SessionRecord> records,

@@ -11,9 +11,15 @@ import java.io.UncheckedIOException;
 import java.util.UUID;
 
 /**
- * A request for part of another member's replicated state during a comparison. The encoding is
- * {@code version u8 | type u8 | request u64 u64}, followed by the type's fields. Strings use {@link
- * DataOutputStream#writeUTF}.
+ * A request that one member sends to another while comparing their replicated state. It is encoded
+ * as follows:
+ *
+ * <ul>
+ *   <li>the format version (1 byte)
+ *   <li>the request type (1 byte)
+ *   <li>the comparison ID (16 bytes)
+ *   <li>the fields of that request type; strings use {@link DataOutputStream#writeUTF}
+ * </ul>
  */
 sealed interface DiffRequest {
   /**

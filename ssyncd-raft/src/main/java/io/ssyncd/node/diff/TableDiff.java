@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param scopes all farms, tables and maps for which either member has records
  * @param records the differing records, up to the requested limit
  * @param more whether further records differ
- * @param rest descriptions of other differences, such as in the epoch or the started farms
+ * @param rest descriptions of differences outside the records, such as in which farms are being
+ *     replicated
  */
 public record TableDiff(
     String first,

@@ -47,8 +47,8 @@ public final class FeedReadiness {
   private boolean failed;
 
   /**
-   * The total number of failed writes at the time when the endpoint last reported a host problem,
-   * such as a missing nftables map. These failures are attributed to that problem.
+   * The number of failed writes that are blamed on a host problem, such as a missing nftables map.
+   * It is set to the total number of failed writes whenever such a problem is reported.
    */
   private long explainedFailures;
 

@@ -106,8 +106,9 @@ public final class FeedSink {
   }
 
   /**
-   * Describes how many replicated records this host's Pound or kernel may still lack while a new
-   * leader's write is running, or after a write has failed. Returns null at all other times.
+   * Returns a message that says how many replicated records may be missing from this host's Pound
+   * or kernel. Returns null unless the last write failed or this member, as a new leader, is still
+   * restoring its records.
    */
   @Nullable String describeMissingRecords(TableView table) {
     if (!health.isPromotionWriteRunningOrLastWriteFailed()) {

@@ -96,9 +96,9 @@ public final class FeedSource {
   }
 
   /**
-   * Returns whether the source's process is known to be unreachable. A first connection that is
-   * still in progress raises no warning and does not count, so it moves neither leadership nor the
-   * VIP.
+   * Returns whether the local proxy or kernel table is known to be unreachable. Returns false while
+   * the first connection attempt is still in progress, so that a slow start moves neither
+   * leadership nor the VIP.
    */
   boolean isUnreachable() {
     SessionSource.SourceStatus now = status();

@@ -88,9 +88,9 @@ public final class FeedWriter {
   }
 
   /**
-   * Queues a write to Pound or the kernel. {@link SinkHealth} is updated before any caller sees the
-   * result. Nothing is written once the write's fence reports that writing is no longer permitted,
-   * for example after a loss of leadership.
+   * Queues a write to Pound or the kernel. The write stops as soon as it is no longer permitted,
+   * for example after a loss of leadership. Its outcome is recorded in {@link SinkHealth} before
+   * any caller sees it.
    */
   public CancellableTask<List<ScopeReport>> write(WriteOrder order, WriteTrigger trigger) {
     CancellableTask<List<ScopeReport>> write =

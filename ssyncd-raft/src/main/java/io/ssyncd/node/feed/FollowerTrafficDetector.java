@@ -82,9 +82,9 @@ public final class FollowerTrafficDetector {
   }
 
   private TrafficSample takeSample(LocalFeed localFeed) {
-    // Choose the event counter that reflects client traffic. A follower that can forward sessions
-    // to the leader keeps writing to Pound while clients use it, and those writes cause events too.
-    // Such a follower therefore counts only the events that clients cause.
+    // A follower that can forward sessions to the leader keeps writing to Pound while clients use
+    // it. Those writes cause session events too, so such a follower counts only the events that
+    // clients cause.
     boolean standby = localFeed.standbyController().canForwardToLeader();
     long events =
         standby ? localFeed.source().clientChangeCount() : localFeed.source().eventCount();

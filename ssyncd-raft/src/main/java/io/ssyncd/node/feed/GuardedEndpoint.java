@@ -12,8 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Calls a feed's {@link Endpoint}, which is plug-in code and may be missing or faulty. An unchecked
- * exception is logged at a limited rate and does not reach the caller.
+ * Shields callers from a missing or faulty {@link Endpoint}, which is the plug-in code that
+ * accesses a proxy or kernel tables. An unchecked exception is logged at a limited rate and does
+ * not reach the caller.
  *
  * <p>Thread-safe. Each call runs on the caller's thread and must not block.
  */

@@ -33,8 +33,8 @@ public final class LeaderFeed {
   private static final Logger log = LoggerFactory.getLogger(LeaderFeed.class);
 
   /**
-   * How often a write is retried if the records differ when read back, before the result is
-   * accepted.
+   * The maximum number of retries of a write whose records differ when read back. The last result
+   * is accepted even if it still differs.
    */
   private static final int MISMATCH_RETRIES = 1;
 
@@ -301,7 +301,8 @@ public final class LeaderFeed {
   }
 
   /**
-   * Stops ingest permanently and cancels the running write.
+   * Permanently stops replicating local changes, and cancels the running write to Pound or the
+   * kernel.
    *
    * @return a future that completes when the write has ended
    */

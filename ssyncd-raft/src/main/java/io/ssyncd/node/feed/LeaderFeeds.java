@@ -206,7 +206,7 @@ public final class LeaderFeeds {
   }
 
   /**
-   * Stops all ingest and cancels the running writes.
+   * Stops replicating all local changes, and cancels the running writes to Pound and the kernel.
    *
    * @return a future that completes when all writes have ended
    */

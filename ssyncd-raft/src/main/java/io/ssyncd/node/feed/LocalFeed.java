@@ -146,8 +146,8 @@ public final class LocalFeed {
   }
 
   /**
-   * Clears obsolete write warnings, and periodically checks whether the endpoint would reject any
-   * replicated records.
+   * Clears obsolete warnings about writes. Also checks, at intervals, whether the local proxy or
+   * kernel would reject any replicated records.
    */
   public void recheckHealth(TableView table, long nowNanos) {
     sink.clearResolvedProblems(table, nowNanos);

@@ -128,7 +128,7 @@ public final class LocalFeedRegistry implements HostRecords {
    * Applies a reloaded configuration.
    *
    * @param endpointFactories the endpoint factories to use from now on
-   * @param shouldReopen selects the active feeds to close and reopen
+   * @param shouldReopen selects the farms, or groups of tables or maps, to close and reopen
    */
   public void reconfigure(
       List<Feed> feeds,
@@ -350,7 +350,7 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /**
-   * Closes all feeds permanently.
+   * Permanently closes the connections to all local proxies and kernel tables.
    *
    * @return a future that completes when all are closed, including those that were already closing
    */

@@ -24,9 +24,9 @@ final class SinkBacklog {
   private static final long KERNEL_RECORD_NANOS = 20_000;
 
   /**
-   * The number of written records that make up one timing sample, so a large write yields several
-   * samples of the time per record. A write of fewer records is dominated by fixed costs, and is
-   * ignored unless it was faster per record than the current estimate.
+   * When the write time per record is estimated, a write counts as one sample for every this many
+   * records. A smaller write mostly measures fixed costs, so it counts only if it was faster per
+   * record than the current estimate.
    */
   private static final long SAMPLE_RECORDS = 500;
 
@@ -37,9 +37,9 @@ final class SinkBacklog {
   private static final int SAMPLES = 5;
 
   /**
-   * If writing the unwritten records would take more than this multiple of {@link
-   * Readiness#MAX_DELAY}, the member's failover readiness shows the backlog immediately. A smaller
-   * backlog shows only after {@link #GRACE_PERIOD}.
+   * A backlog of unwritten records counts as large if writing it would take longer than {@link
+   * Readiness#MAX_DELAY} times this factor. A large backlog lowers the failover readiness
+   * immediately, and a smaller one only after {@link #GRACE_PERIOD}.
    */
   private static final int IMMEDIATE_REPORT_FACTOR = 2;
 
@@ -63,8 +63,8 @@ final class SinkBacklog {
   private long written;
 
   /**
-   * How many times Pound or the kernel has lost all its records, for example in a restart. Starts
-   * at 1, because the first write must restore all records too.
+   * How many times Pound or the kernel has lost all its records, for example in a restart. The
+   * daemon's start counts as one loss, because all records must be written then too.
    */
   private long losses = 1;
 

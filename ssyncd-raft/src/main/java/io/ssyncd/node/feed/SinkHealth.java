@@ -233,8 +233,8 @@ public final class SinkHealth {
     synchronized (this) {
       if (!anyLeft
           && status()
-              // Change the state only if the status is still the same as before the scan above.
-              // Otherwise another write has finished meanwhile, and anyLeft may be outdated.
+              // If the status has changed during the scan above, another write has finished and the
+              // scan's result may be outdated.
               .equals(now)) {
         transitionTo(SinkState.VERIFIED);
       }

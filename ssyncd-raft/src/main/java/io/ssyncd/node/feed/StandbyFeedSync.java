@@ -39,8 +39,8 @@ final class StandbyFeedSync {
   private boolean fullSyncNeeded = true;
 
   /**
-   * The number of applied log entries that changed this feed's records. Starts at 1, so that Pound
-   * or the kernel counts as outdated until the first write.
+   * The number of applied log entries that changed the records of this farm or record kind. Starts
+   * at 1, so that Pound or the kernel counts as outdated until the first write.
    */
   private long changeCount = 1;
 

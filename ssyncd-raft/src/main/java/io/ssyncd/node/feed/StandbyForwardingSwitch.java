@@ -25,9 +25,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StandbyForwardingSwitch {
   /**
-   * A source that starts also reports the records that clients used up to this long before. Clients
-   * can reach this host before ssyncd notices the VIP and starts the source, because the VIP is
-   * polled only twice a second.
+   * When ssyncd starts reading local changes, it also picks up the records that clients used within
+   * this time before the start. The VIP is polled only twice a second, so clients can reach this
+   * host before ssyncd notices the VIP.
    */
   private static final Duration STARTUP_REPORT_WINDOW = Duration.ofMillis(1500);
 

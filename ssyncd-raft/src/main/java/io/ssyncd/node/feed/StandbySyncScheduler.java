@@ -180,8 +180,8 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   /**
-   * Returns why clients may be using the feed's proxy, or null if the proxy is idle or the feed is
-   * a kernel table.
+   * Returns why clients may be using the local proxy. Returns null if the proxy is idle, and always
+   * for kernel tables.
    */
   private @Nullable String explainWhyProxyMayHaveClients(StandbyFeedSync feed, long nowNanos) {
     if (!feed.feed().kind().isProxy()) {
@@ -227,8 +227,8 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   /**
-   * Aborts a standby sync write when this member stops following, or when clients use a proxy that
-   * was assumed idle.
+   * Aborts a follower's periodic write (standby sync) in two cases: this member is no longer a
+   * follower, or clients start using a proxy that was idle when the write began.
    */
   private final class StandbySyncAbortCheck implements WriteOrder.Fence {
     private final StandbyFeedSync feed;

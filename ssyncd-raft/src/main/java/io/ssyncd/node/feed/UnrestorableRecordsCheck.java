@@ -72,10 +72,14 @@ public final class UnrestorableRecordsCheck {
   }
 
   /**
-   * Returns the failover readiness of each farm or record kind whose records this member would not
-   * restore, keyed by its display name. A record kind that another member replicates but this
-   * member has not enabled counts as a misconfiguration. Stopped replication, and a farm that
-   * exists only on other hosts, count as deliberate.
+   * Returns the failover readiness of each farm or record kind that this member would not restore,
+   * keyed by its display name. The cause is classified as follows:
+   *
+   * <ul>
+   *   <li>A misconfiguration: another member replicates the record kind, but this member has not
+   *       enabled it.
+   *   <li>Deliberate: replication is stopped, or the farm exists only on other hosts.
+   * </ul>
    *
    * @param isReplicatedByAnotherMember tests whether another member replicates the named farm or
    *     record kind

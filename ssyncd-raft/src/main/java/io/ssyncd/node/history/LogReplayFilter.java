@@ -50,9 +50,9 @@ final class LogReplayFilter {
   }
 
   /**
-   * Checks the assumption that the first batch in a compacted log came from the leader of that
-   * time, and discards the assumption if it was wrong. It was wrong if the given batch comes from a
-   * newer leader that took over before the log's first index.
+   * After log compaction, this filter assumes that the first remaining batch came from the current
+   * leader. This method discards that assumption if the given batch shows that a newer leader had
+   * already taken over in the compacted part of the log.
    *
    * @return true if the assumption was discarded
    */

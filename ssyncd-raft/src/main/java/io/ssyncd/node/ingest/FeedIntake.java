@@ -22,12 +22,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The ingest queue of one source during one leader term. Holds the latest change per key, in the
- * order in which the keys first arrived.
+ * Queues the local changes of one proxy or group of kernel tables for the Raft log, during one
+ * leader term. Holds the latest change per key, in the order in which the keys first arrived.
  *
- * <p>A full queue drops changes to new keys and changes that enlarge a record, and the source runs
- * a full resync after the queue has mostly drained. Queued changes survive an overflow, because a
- * source with more records than the limit could otherwise never finish.
+ * <p>A full queue drops changes to new keys and changes that enlarge a record. Once the queue has
+ * mostly drained, all local records are compared with the replicated state (a full resync).
+ *
+ * <p>An overflow keeps the changes that are already queued. Otherwise a table that is larger than
+ * the queue could never be replicated completely.
  */
 public final class FeedIntake implements Intake {
   /** The maximum number of keys with a queued change. */

@@ -37,8 +37,8 @@ public final class ImportIntake extends RecordImport {
   }
 
   /**
-   * Queues a change. A record of a kind that some member does not support is counted as refused,
-   * because it would block all later changes.
+   * Queues a change. If some member does not support the record's kind, the change is dropped and
+   * counted as refused, because in the queue it would block all later changes.
    */
   @Override
   public boolean offer(Mutation mutation) {

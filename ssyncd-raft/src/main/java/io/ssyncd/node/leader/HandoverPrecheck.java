@@ -49,8 +49,8 @@ public record HandoverPrecheck(
                         && !readinessAsHandoverTarget(known).isInMaintenance());
     Optional<MemberInfo> leader =
         members.find(raft.status().leader()).filter(known -> known.member().reachable());
-    // Proceed in the cases that need no readiness check. An invalid target is reported by the
-    // transfer itself. If no leader is reachable, or the target already leads, a handover cannot
+    // Skip the readiness check in these cases. If the target is invalid, the transfer itself
+    // reports the error. If no leader is reachable or the target already leads, a handover cannot
     // make service worse.
     if (target.isEmpty() || leader.isEmpty() || leader.get().name().equals(name)) {
       return new TransferCheck(name, Verdict.PROCEED, "");

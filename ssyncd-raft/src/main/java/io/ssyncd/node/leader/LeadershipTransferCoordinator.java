@@ -54,8 +54,8 @@ public final class LeadershipTransferCoordinator {
   private final boolean vipFollowsLeader;
 
   /**
-   * How long another member must hold the VIP, after this leader has finished its writes, before
-   * leadership moves to that member.
+   * How long another member must hold the VIP before this leader hands leadership to it. The time
+   * starts only after this leader has restored the records to Pound and the kernel.
    */
   private final Duration holdDown;
 
@@ -137,10 +137,10 @@ public final class LeadershipTransferCoordinator {
       if (best.isEmpty()) {
         return failWithLogUnavailable("no other member that could become leader is reachable");
       }
-      // Check whether the successor would leave more clients unserved than this member does. If the
-      // VIP follows the leader, refuse such a successor, because clients would lose service and the
-      // successor would hand leadership back. In other setups, accept it, because its proxy may be
-      // configured to start only when it becomes leader.
+      // If the VIP follows the leader, refuse a successor that would leave more clients unserved
+      // than this member does, because it would hand leadership straight back. In other setups,
+      // accept such a successor, because its proxy may be configured to start only when it becomes
+      // leader.
       MemberReadiness its =
           members.find(best.get()).map(ClusterMemberView.MemberInfo::readiness).orElse(own);
       if (vipFollowsLeader

@@ -31,8 +31,8 @@ public final class LeadershipTransferDelayer {
   private final BooleanSupplier hasUncommittedSessions;
 
   /**
-   * @param hasUncommittedSessions whether this member served without a quorum; may be called on any
-   *     thread
+   * @param hasUncommittedSessions whether this member has uncommitted sessions that it created
+   *     without a quorum; may be called on any thread
    */
   public LeadershipTransferDelayer(
       String self,
@@ -48,8 +48,9 @@ public final class LeadershipTransferDelayer {
   }
 
   /**
-   * Returns a future that completes once no member would take leadership back from the target to
-   * commit sessions created without a quorum. It completes after {@link #MAX_DELAY} at the latest.
+   * Returns a future that completes when the transfer may start, or after {@link #MAX_DELAY} at the
+   * latest. The transfer waits while a member other than the target still has to commit sessions
+   * that it created without a quorum.
    *
    * @param target the member that is to lead, or null for any member but this one
    */

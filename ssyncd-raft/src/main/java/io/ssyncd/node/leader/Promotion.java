@@ -26,17 +26,19 @@ import org.slf4j.LoggerFactory;
  * and back. See {@link NodeState} and docs/internals/design/leadership.md.
  *
  * <ul>
- *   <li>FOLLOWER to ELECTED: the member won an election and proposes its OPEN entry.
+ *   <li>FOLLOWER to ELECTED: the member won an election and proposes its first log entry (OPEN).
  *   <li>ELECTED to CAUGHT_UP: that entry is applied, and with it all earlier ones (Raft paper,
- *       sections 5.4.2 and 8). Its index is the epoch.
+ *       sections 5.4.2 and 8). Its index identifies this period of leadership (the epoch).
  *   <li>CAUGHT_UP to WRITING: immediately.
- *   <li>WRITING to VERIFIED: all sinks are written and the services are ready.
- *   <li>VERIFIED to INGESTING: there is a quorum and the VIP is on this host. After the deadline,
- *       WRITING also moves to INGESTING, for the written sinks only.
+ *   <li>WRITING to VERIFIED: all records are restored to Pound and the kernel, and services such as
+ *       file sets and datasets are ready.
+ *   <li>VERIFIED to INGESTING: there is a quorum and the VIP is on this host. After {@code
+ *       promotion.deadline}, WRITING also moves to INGESTING, but only the restored farms and
+ *       tables are replicated.
  *   <li>INGESTING to VERIFIED: the quorum or the VIP is lost. The state returns to WRITING instead
- *       if the promotion has not been verified yet.
- *   <li>Any leader state to DRAINING: leadership is lost, or another OPEN entry or a restore ends
- *       the epoch.
+ *       if VERIFIED was never reached.
+ *   <li>Any leader state to DRAINING: leadership is lost, or another OPEN entry or a snapshot
+ *       restore ends the epoch.
  *   <li>DRAINING to FOLLOWER: all writes have stopped. A member that still leads moves to ELECTED
  *       instead.
  * </ul>

@@ -58,8 +58,8 @@ public final class QuorumLossRecovery {
   private static final Duration LEADERSHIP_REQUEST_TIMEOUT = Duration.ofMinutes(2);
 
   /**
-   * The maximum backoff between attempts to write the locally stored records to Pound and the
-   * kernel while there is no quorum. Clients already reach this host while it waits.
+   * The maximum backoff between attempts to write the local replica to Pound and the kernel while
+   * there is no quorum. It is kept short, because clients are already using this host.
    */
   private static final Duration MAX_WRITE_RETRY_DELAY = Duration.ofSeconds(15);
 
@@ -244,9 +244,9 @@ public final class QuorumLossRecovery {
 
   private void markServingWithoutQuorum() {
     servedWithoutQuorum = true;
-    // While servedBeforeCluster is set, this member stops requesting leadership as soon as the
-    // cluster holds any records. Clear it, because sessions created without a quorum must be
-    // replicated even if the cluster has records.
+    // Sessions created without a quorum must be replicated even if the cluster already has records.
+    // Clear servedBeforeCluster, because that flag would stop the requests for leadership in that
+    // case.
     servedBeforeCluster = false;
     warning =
         WarningCatalogue.SERVED_ALONE.createWarning(
@@ -332,9 +332,9 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * Restores the local replica only to the proxies and kernel tables that are out of date. Needless
-   * writes are expensive, because each write makes a Pound that serves clients send all its
-   * sessions.
+   * Writes the local replica to the proxies and kernel tables that are out of date. The others are
+   * skipped, because every write makes a Pound that serves clients send all its sessions, which is
+   * expensive.
    */
   private void restoreOutdatedSinksFromLocalReplica() {
     List<LocalFeed> lacking =

@@ -14,12 +14,16 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Lets a newly elected leader hand leadership to the healthy member that holds the VIP, so that an
- * unplanned election does not move the VIP. That member is either the previous leader, which had
+ * unplanned election does not move the VIP. The VIP holder is either the previous leader, which had
  * only paused, or the member that keepalived chose during the election.
  *
- * <p>While the new leader waits for that member to respond, it keeps restoring its own sessions, so
- * a real crash causes no extra delay. Its VRRP priority meanwhile is high enough to take a VIP that
- * no host holds, but too low to preempt a serving member.
+ * <p>While it waits for the VIP holder to respond, the new leader does two things:
+ *
+ * <ul>
+ *   <li>It keeps restoring sessions, so that no time is lost if the VIP holder has crashed.
+ *   <li>It uses a VRRP priority that is high enough to take a VIP that no host holds, but too low
+ *       to preempt a serving member.
+ * </ul>
  *
  * <p>Confined to the node thread.
  */

@@ -9,8 +9,8 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Requests leadership while this host holds the VIP, with a hold-down against a flapping VIP.
- * Confined to the node thread, except for the getters.
+ * Requests leadership while this host holds the VIP. If the VIP is flapping, it must first stay on
+ * this host for the hold-down time. Confined to the node thread, except for the getters.
  */
 public final class VipHolderLeadershipRequester {
   private final boolean enabled;

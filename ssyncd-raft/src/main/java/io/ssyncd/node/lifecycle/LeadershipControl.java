@@ -12,9 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Carries out an operator's requests to move leadership: a planned handover and maintenance mode.
+ * Carries out an operator's requests for a planned handover or for maintenance mode.
  *
- * <p>Any thread may call it. The node's thread performs the resulting leadership transfer.
+ * <p>Thread-safe. The resulting leadership transfer runs on the node thread.
  */
 public final class LeadershipControl {
   /**

@@ -269,9 +269,9 @@ public final class NodeEventDispatcher {
       copyBackendStatesFromLeader();
     }
     copyConfigDigestsFromLeader();
-    // Compute the readiness immediately before publishing it. A leader with a fault waits only
-    // briefly for the other members to report the same fault, so their reports must not be
-    // outdated.
+    // Publish only freshly computed readiness. Before a leader with a fault hands over, it waits
+    // briefly to see whether the other members report the same fault, and an outdated report would
+    // mislead it.
     components.readiness.recompute();
     components.statusPublisher.publish();
     components.readinessLog.logChanges(
@@ -281,8 +281,8 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Passes the leader's list of enabled and disabled backends to the local endpoints, so that this
-   * member applies it when it becomes leader.
+   * Copies the leader's list of enabled and disabled backends, so that this member can apply the
+   * list when it becomes leader.
    */
   private void copyBackendStatesFromLeader() {
     SortedMap<String, Bytes> leaders =

@@ -46,9 +46,8 @@ public final class ClusterMemberView {
   private static final int SAMPLES = 128;
 
   /**
-   * For this long after it lost leadership, a former leader is suspected of having crashed even if
-   * it appears reachable. A crash takes 1.5 s to detect, so a new leader can be elected while the
-   * crashed one still appears reachable.
+   * How long a former leader is suspected of having crashed, even if it appears reachable.
+   * Detecting a crash takes 1.5 s, and a new leader can be elected sooner than that.
    */
   private static final Duration RECENT_LEADER_WINDOW = Duration.ofSeconds(2);
 

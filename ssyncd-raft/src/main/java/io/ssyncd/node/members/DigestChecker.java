@@ -27,10 +27,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks that all members have the same replicated state. A marker entry in the Raft log makes each
- * member compute its digest at that index and publish it in its status message. The leader proposes
- * a marker periodically while the state changes, and an operator can request one through any
- * member. {@link #tick} runs on the node thread; the other methods are thread-safe.
+ * Checks that all members have the same replicated state. A special Raft log entry makes each
+ * member compute a checksum (digest) of its state and publish it in its status message. The leader
+ * proposes such an entry periodically while the state changes, and an operator can request one
+ * through any member.
+ *
+ * <p>{@link #tick} runs on the node thread; the other methods are thread-safe.
  */
 public final class DigestChecker {
   private static final Logger log = LoggerFactory.getLogger(DigestChecker.class);

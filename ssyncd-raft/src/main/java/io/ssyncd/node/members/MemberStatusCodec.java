@@ -48,8 +48,8 @@ public final class MemberStatusCodec {
   private static final int SERVICE = 14;
 
   /**
-   * The tag of the field that {@link ReadinessCodec} encodes. Release 1.0.0 neither sends nor reads
-   * it.
+   * The tag of the status message field that holds the member's readiness for a failover. Release
+   * 1.0.0 neither sends nor reads this field.
    */
   private static final int READINESS = 15;
 

@@ -58,8 +58,9 @@ final class ReadinessCodec {
   private ReadinessCodec() {}
 
   /**
-   * Encodes a member's readiness per resource in at most {@value #MAX_BYTES} bytes. The most severe
-   * problems come first, and those that do not fit are summarised in one entry.
+   * Encodes a member's failover readiness for each resource, such as a farm, in at most {@value
+   * #MAX_BYTES} bytes. The most severe problems come first, and those that do not fit are
+   * summarised in one entry.
    */
   static byte[] encode(MemberReadiness readiness) {
     List<String> subjects = new ArrayList<>(readiness.subjects().keySet());
@@ -109,8 +110,9 @@ final class ReadinessCodec {
   }
 
   /**
-   * Decodes a member's readiness from the rest of the buffer. If a later release reports a failover
-   * impact that this release does not know, it is read as {@code STATE_LOST}.
+   * Decodes a member's failover readiness from the rest of the buffer. An unknown impact code from
+   * a newer release is read as {@code STATE_LOST}, which means that clients would be served but
+   * could lose their sessions.
    *
    * @throws java.nio.BufferUnderflowException if the field is truncated
    */

@@ -21,7 +21,8 @@ public final class SuccessorSelector {
   private final ToLongFunction<String> serviceLag;
 
   /**
-   * @param vipFollowsLeader false if leadership has to stay with the VIP holder
+   * @param vipFollowsLeader whether the VIP moves to the leader; if false, leadership has to stay
+   *     with the VIP holder
    * @param serviceLag returns how far a member is behind in file sets and datasets
    */
   public SuccessorSelector(

@@ -20,8 +20,8 @@ import java.util.function.Function;
  * during a rolling upgrade.
  *
  * <p>An entry format is allowed once every member has reported support for it, or if the replicated
- * state already uses it. That permission is cached until a new leader starts writing or a backup is
- * restored; see {@link SessionTable#epoch}. Thread-safe.
+ * state already uses it. An allowed format is checked again only after a new leader takes over or a
+ * snapshot is restored. Thread-safe.
  */
 public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   /**
@@ -152,16 +152,17 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   }
 
   /**
-   * Returns the members that prevent the use of a new log entry format, for the status output.
-   * Members that run an older release are always listed.
+   * Returns the members that block a new log entry format, for the status output:
    *
-   * <p>A member that has sent no status message is listed only if this member is the leader and has
-   * tried to use the new format. If the format is {@link #LABELS} (session keys with stable service
-   * IDs), that member is listed only after {@link #UNREACHABLE_GRACE_PERIOD}, because sessions are
-   * still replicated in the older format.
+   * <ul>
+   *   <li>Members that run an older release are always listed.
+   *   <li>Members that have sent no status message are listed only on a leader that has tried to
+   *       use the format. For stable service IDs ({@link #LABELS}), they are listed only after
+   *       {@link #UNREACHABLE_GRACE_PERIOD}, because sessions still replicate in the older format.
+   * </ul>
    *
-   * <p>Formats of additional services, such as file sets, are not checked, because those services
-   * report their own version mismatches.
+   * <p>Services such as file sets report their own version mismatches, so their formats are not
+   * checked here.
    */
   public List<String> membersBlockingUpgrade(boolean leads, long nowNanos) {
     boolean inGracePeriod = nowNanos - begunNanos < UNREACHABLE_GRACE_PERIOD.toNanos();

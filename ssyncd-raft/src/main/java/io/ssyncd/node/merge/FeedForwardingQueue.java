@@ -16,13 +16,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Queues the records of one farm or record kind for forwarding to the leader, with timestamps in
- * this host's clock. Thread-safe.
+ * Queues the records of one farm or record kind for forwarding to the leader. Timestamps use this
+ * host's clock. Thread-safe.
  *
- * <p>A record passes through two stages. It is first <em>collected</em>, and becomes
- * <em>pending</em> when it may be sent. A kernel record may be sent immediately, and a proxy's
- * session once this host is known to have held the VIP. A record stays pending until a leader
- * acknowledges it.
+ * <p>A record passes through two queues:
+ *
+ * <ul>
+ *   <li>{@code collected} holds new records until they may be sent. A kernel record may be sent
+ *       immediately. A Pound session must wait until this host is known to have held the VIP.
+ *   <li>{@code pending} then holds each record until a leader acknowledges it.
+ * </ul>
  */
 final class FeedForwardingQueue implements StandbyForwardingSwitch.ForwardingQueue {
   /**
@@ -53,10 +56,9 @@ final class FeedForwardingQueue implements StandbyForwardingSwitch.ForwardingQue
    * Creates an empty queue.
    *
    * @param table the replicated state, with timestamps converted to this host's clock
-   * @param readsLabels whether all members can read session keys that name a Pound service by a
-   *     stable ID (a label)
-   * @param wake triggers forwarding to the leader; called after each record is queued, on the
-   *     thread that reads Pound or the kernel
+   * @param readsLabels whether all members support stable Pound service IDs in session keys
+   * @param wake triggers forwarding to the leader. The thread that reads Pound or the kernel calls
+   *     it after queuing each record.
    */
   FeedForwardingQueue(
       LocalFeed local, TableView table, BooleanSupplier readsLabels, Runnable wake) {

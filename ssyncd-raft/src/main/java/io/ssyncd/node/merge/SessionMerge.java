@@ -38,10 +38,7 @@ import org.jspecify.annotations.Nullable;
  * itself.
  */
 public final class SessionMerge implements StatusPart, TableListener {
-  /**
-   * A very long duration that stands for the time since this host last held the VIP, if the host
-   * has never held it.
-   */
+  /** Used as the time since the VIP left if this host has never held the VIP. */
   private static final Duration NEVER = Duration.ofDays(365 * 100);
 
   private static final Duration VIP_POLL_PAUSE = Duration.ofMillis(100);
@@ -85,12 +82,11 @@ public final class SessionMerge implements StatusPart, TableListener {
   /**
    * Creates the component that forwards local records and, on the leader, merges them.
    *
-   * @param aheadMs supplies a clock offset in milliseconds: the clock that timestamped the
-   *     replicated records minus this host's clock
-   * @param readsLabels whether all members can read session keys that name a Pound service by a
-   *     stable ID (a label)
-   * @param leading supplies the leader's readers and writers of Pound and the kernel, or null on a
-   *     follower; called on the node thread
+   * @param aheadMs how many milliseconds the clock of the replicated timestamps is ahead of this
+   *     host's clock
+   * @param readsLabels whether all members support stable Pound service IDs in session keys
+   * @param leading supplies the leader's access to Pound and the kernel, or null on a follower. It
+   *     is called on the node thread.
    */
   public SessionMerge(
       String self,

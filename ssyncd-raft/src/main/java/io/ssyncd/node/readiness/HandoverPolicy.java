@@ -18,10 +18,10 @@ import java.util.function.Predicate;
  * <ul>
  *   <li>Each handover goes to a strictly better member; see {@link
  *       MemberReadinessRanking#isBetter}.
- *   <li>A problem may be caused by leadership itself, so that any successor would have it too. This
- *       member assumes so once the problem has disappeared after {@value #MAX_FUTILE_HANDOVERS}
- *       handovers in a row. It then ignores the problem, and rates the affected farm or other
- *       resource as it did while it was a follower.
+ *   <li>This member ignores a problem that has disappeared on stepping down {@value
+ *       #MAX_FUTILE_HANDOVERS} times in a row. Being the leader probably causes that problem, so
+ *       any successor would have it too. The affected resource, such as a farm, keeps the readiness
+ *       that it had while this member was a follower.
  * </ul>
  */
 public final class HandoverPolicy {
@@ -29,14 +29,11 @@ public final class HandoverPolicy {
   static final int MAX_FUTILE_HANDOVERS = 3;
 
   /**
-   * A period with two uses:
+   * The longest pause between two leadership handovers. The pause doubles after each handover, up
+   * to this value.
    *
-   * <ul>
-   *   <li>It is the longest pause between two leadership handovers. The pause doubles after each
-   *       handover until it reaches this value.
-   *   <li>A member that has been leader for this long resets the {@link #futile} counts of the
-   *       problems that it no longer has, because leading evidently does not cause those problems.
-   * </ul>
+   * <p>After leading for this long, a member also removes from {@link #futile} the problems that it
+   * no longer has. Being the leader evidently does not cause those problems.
    */
   static final Duration STABLE = Duration.ofMinutes(1);
 
@@ -54,8 +51,9 @@ public final class HandoverPolicy {
   private final Map<String, ReadinessProblem> problems = new HashMap<>();
 
   /**
-   * For each farm or other resource, the number of consecutive handovers after which this member's
-   * problem with that resource disappeared or became less severe.
+   * The problems that improved when this member stepped down, which suggests that being the leader
+   * causes them. The key is the affected resource, such as a farm. The value counts how many times
+   * in a row the problem improved.
    */
   private final Map<String, ProblemCausedByLeading> futile = new HashMap<>();
 
@@ -185,8 +183,8 @@ public final class HandoverPolicy {
   }
 
   /**
-   * Returns whether the candidate could serve clients that this member has been unable to serve for
-   * at least the hold-down time.
+   * Returns whether handing leadership to the candidate would end an outage on this member. Only
+   * outages that have lasted for the hold-down time count.
    */
   public boolean couldServeMoreClients(MemberReadiness candidate) {
     return MemberReadinessRanking.hasFewerOutages(candidate, own)
@@ -198,12 +196,12 @@ public final class HandoverPolicy {
   }
 
   /**
-   * Returns whether the candidate is better prepared than this member overall, and would also
-   * improve at least one problem that justifies a handover.
+   * Returns whether the candidate is better prepared than this member overall, and would improve at
+   * least one problem that justifies a handover.
    *
-   * <p>A limitation that the operator configured on the candidate counts as a problem here. For
-   * example, a standby may be configured to write sessions to Pound only once it becomes leader.
-   * That standby is no better than a leader that is still writing them.
+   * <p>The candidate's configuration can count against it. For example, a standby may be configured
+   * to write sessions to Pound only after it becomes leader. That standby is no better than a
+   * leader that is still writing its sessions.
    *
    * @param problemFilter selects the resources, such as farms, whose problems are considered
    */

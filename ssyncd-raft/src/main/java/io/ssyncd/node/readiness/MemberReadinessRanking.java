@@ -102,9 +102,11 @@ public final class MemberReadinessRanking {
 
   /**
    * Returns whether handing leadership to {@code target} would be worse for clients than keeping
-   * the current leader. That is the case if the target would cause an outage or lose sessions where
-   * the leader does not. The result is still false if the handover would fix a more severe problem
-   * of the leader.
+   * the current leader.
+   *
+   * <p>Only outages and lost sessions count, and the most severe difference between the two members
+   * decides. The target is worse if it has a problem of that severity that the leader does not
+   * have.
    */
   public static boolean isTargetWorseThanLeader(MemberReadiness target, MemberReadiness leader) {
     for (int level = TOTAL_OUTAGE; level >= LOSS; level--) {

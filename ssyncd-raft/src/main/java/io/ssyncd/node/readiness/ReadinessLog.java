@@ -33,9 +33,9 @@ public final class ReadinessLog {
               if (before != null && isSameProblem(before.get(subject), its)) {
                 return;
               }
-              // Log a backlog or a cluster-wide problem, such as a missing quorum, only at info
-              // level. Every election briefly causes cluster-wide problems, and those that last are
-              // logged elsewhere.
+              // Log two kinds of problem at info level only: a backlog, and a cluster-wide problem
+              // such as a missing quorum. Every election causes brief cluster-wide problems.
+              // Lasting ones are logged elsewhere.
               if (its.state() == Readiness.State.CATCHING_UP
                   || subject.equals(MemberReadiness.CLUSTER)) {
                 log.info("{}", describeProblem(member, subject, its));

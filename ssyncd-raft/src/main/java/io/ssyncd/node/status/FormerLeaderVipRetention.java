@@ -46,8 +46,8 @@ final class FormerLeaderVipRetention {
   }
 
   /**
-   * Records that this member currently qualifies for the VIP with a high VRRP priority. Only such a
-   * member may keep the VIP briefly after it stops being the leader.
+   * Allows this member to keep the VIP briefly after it steps down as leader. Call while the member
+   * has a VRRP priority that is high enough to hold the VIP.
    */
   void allowKeepingVipAfterStepDown() {
     served = true;

@@ -80,8 +80,8 @@ public final class LeaderChangeHistory {
     term = inTerm;
     atNanos = now;
     leaderlessNanos = null;
-    // Do not measure how long the leader takes to restore the sessions if it had already finished
-    // when this member first saw a leader. This member then missed the election.
+    // If the first leader that this member sees has already restored its sessions, this member
+    // missed the election. It then cannot measure how long that restore took.
     timingPromotion = !(first && isServing(state));
     stateIsFromCurrentTerm = !isServing(state);
   }

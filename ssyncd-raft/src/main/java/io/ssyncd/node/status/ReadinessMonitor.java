@@ -36,8 +36,8 @@ import java.util.function.Supplier;
 public final class ReadinessMonitor {
 
   /**
-   * A result older than this means that the node thread is stalled, so the member reports itself as
-   * not ready.
+   * The maximum age of the computed readiness. An older value means that the node thread is
+   * stalled, so the member reports itself as not ready.
    */
   private static final Duration MAX_AGE = Duration.ofSeconds(3);
 

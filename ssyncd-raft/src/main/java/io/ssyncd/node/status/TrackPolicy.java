@@ -76,8 +76,8 @@ public final class TrackPolicy {
     }
     String leader = status.leader();
     if (status.quorum() && leader != null && !leader.equals(self)) {
-      // Another member leads, so the records that this member restored to its Pound and kernel are
-      // becoming outdated.
+      // Another member is the leader and can change the replicated records. The copy that this
+      // member wrote to its Pound and kernel therefore no longer counts as current.
       replicaWritten = false;
     }
     replicaWritten |= view.allRecordsRestored();
@@ -121,12 +121,11 @@ public final class TrackPolicy {
 
   /**
    * Lowers the track file value, and thus the VRRP priority, of a member that has readiness
-   * problems. A leader with problems normally gets {@link TrackFile#DEGRADED}. That value is still
-   * above every follower's, so the best member gets the VIP even if no member is ready.
+   * problems. A leader with problems normally gets {@link TrackFile#DEGRADED}. That is still above
+   * every follower's value, so the leader gets the VIP even if no member is ready.
    *
-   * @param aboutToHandOver whether this leader lacks the VIP and is about to hand leadership to a
-   *     better member. Such a leader does not take the VIP until {@code promotion.deadline} has
-   *     passed.
+   * @param aboutToHandOver whether this leader lacks the VIP and will soon transfer leadership. If
+   *     so, it does not take the VIP before {@code promotion.deadline}.
    */
   TrackValue adjustForReadiness(
       TrackValue baseValue,
@@ -146,9 +145,9 @@ public final class TrackPolicy {
               ? notReadyTrackValue("leadership is about to move to another member; " + problems)
               : new TrackValue(TrackFile.DEGRADED, "this leader is not ready; " + problems);
     }
-    // If the setting promotion.gate is strict, skip the penalties below for being less ready than
-    // another member. That setting keeps keepalived on all followers in FAULT state, so no follower
-    // could take the VIP anyway.
+    // The code below lowers the priority of a member that is less ready than another. Skip it if
+    // promotion.gate is strict, because keepalived is then in FAULT state on all followers, and
+    // none of them can take the VIP.
     if (gate == NodeConfig.Gate.STRICT || adjusted.value() < TrackFile.NOT_READY) {
       return adjusted;
     }

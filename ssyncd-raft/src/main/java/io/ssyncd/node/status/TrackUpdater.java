@@ -183,9 +183,9 @@ public final class TrackUpdater {
         policy.lowerWhileClusterHasNoRecords(
             now, describePeerThatMayBeServingClients(), view, nanos);
     if (now.value() == TrackFile.READY) {
-      // Lower the track value from READY (100) to DEGRADED (50) if the last writes to Pound and the
-      // kernel left records missing. The readiness check above is not enough, because it does not
-      // detect a full kernel table, and a plug-in may not report its readiness.
+      // Lower the track value from READY (100) to DEGRADED (50) if some records could not be
+      // written to Pound or the kernel. The readiness check above can miss such failures: it does
+      // not detect a full kernel table, and a plug-in might not report its readiness.
       String refused = feeds.describeMissingRecords();
       now =
           refused == null
@@ -308,9 +308,14 @@ public final class TrackUpdater {
   }
 
   /**
-   * Explains why another member may be serving clients while the cluster has no records yet.
-   * Returns null if the cluster has records, if this host may be serving the clients itself, or if
-   * no other member can be serving them.
+   * Explains why another member may be serving clients whose sessions have never been replicated.
+   * Returns null in any of these cases:
+   *
+   * <ul>
+   *   <li>The replicated state already has records.
+   *   <li>This host may be serving the clients itself.
+   *   <li>No other member can be serving clients.
+   * </ul>
    */
   private @Nullable String describePeerThatMayBeServingClients() {
     boolean served = vipMonitor.vipWatch().mayHoldVip() || uncommitted.getAsBoolean();

@@ -31,9 +31,11 @@ final class KeepalivedHealthProbe {
   private volatile @Nullable String obstacle;
 
   /**
-   * @param expectsKeepalived true if the configuration implies that keepalived runs on this host
-   *     (in this network namespace); if false, a missing keepalived counts as a problem only after
-   *     the probe has once seen keepalived running
+   * Creates a probe.
+   *
+   * @param expectsKeepalived whether the configuration implies that keepalived runs in this network
+   *     namespace. If false, the probe reports a missing keepalived only if it has seen keepalived
+   *     running before.
    */
   KeepalivedHealthProbe(
       VipWatch.HostNetworkState host, List<InetAddress> addresses, boolean expectsKeepalived) {

@@ -33,11 +33,11 @@ final class VipBlockerDetector {
 
   /**
    * How long this host counts as unable to take the VIP after a failed keepalived check has lowered
-   * its VRRP priority to the minimum of 1.
+   * its VRRP priority to 1, the minimum.
    *
-   * <p>ssyncd cannot simply wait for the priority to rise again. It reacts to the failure by
-   * subtracting a further 50 through the track file. If the configured priority is 51 or less, that
-   * alone keeps the priority at 1, even after the check has recovered.
+   * <p>A timeout is needed because the priority might never rise again by itself. After the
+   * failure, ssyncd subtracts 50 through the track file. With a configured priority of 51 or less,
+   * that subtraction keeps the priority at 1 even after the check has recovered.
    */
   static final Duration LOW_PRIORITY_RETENTION = Duration.ofMinutes(1);
 
@@ -52,8 +52,8 @@ final class VipBlockerDetector {
   /**
    * Creates a detector.
    *
-   * @param usesPriority whether a host with VRRP priority 1 counts as unable to take the VIP; true
-   *     if the VIP is configured to follow the Raft leader
+   * @param usesPriority whether to report VRRP priority 1 as a problem. Pass true if the VIP is
+   *     configured to follow the Raft leader.
    */
   VipBlockerDetector(VrrpStateTracker states, boolean usesPriority) {
     this.states = states;

@@ -150,8 +150,8 @@ public final class PackedMap {
   }
 
   /**
-   * Returns the segment for a key hash. With 2^n to 2^(n+1) segments, the low n or n + 1 bits of
-   * the hash select the segment.
+   * Returns the index of the segment for a key hash (linear hashing). The low bits of the hash give
+   * the index. If that segment does not exist yet, one bit fewer is used.
    */
   private int segmentIndex(int keyHash) {
     int half = Integer.highestOneBit(segmentCount);

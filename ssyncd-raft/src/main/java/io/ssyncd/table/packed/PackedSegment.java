@@ -7,14 +7,18 @@ import java.util.Arrays;
 
 /**
  * Operations on a segment: one byte array that holds a few dozen records, to minimise CPU cache
- * misses. The layout, in native byte order, is {@code generation i64 | count i32 | slots | free
- * space | records}.
+ * misses. The array has these parts, in native byte order:
  *
- * <p>Records are stored backwards from the end of the array. Each slot holds the low half of a
- * key's hash (i32) and the record's distance from the end of the array (i32).
+ * <ul>
+ *   <li>The copy-on-write generation (8 bytes); see {@link PackedMap#view}.
+ *   <li>The number of records (4 bytes).
+ *   <li>One slot per record: the low half of the key's hash (4 bytes), and the record's distance
+ *       from the end of the array (4 bytes).
+ *   <li>Free space.
+ *   <li>The records, stored backwards from the end of the array.
+ * </ul>
  *
- * <p>Methods that modify a segment return the segment, or a replacement array if the size had to
- * change.
+ * <p>Methods that modify a segment return it, or a replacement array if the size had to change.
  */
 final class PackedSegment {
   private static final VarHandle INT =
@@ -165,8 +169,9 @@ final class PackedSegment {
   }
 
   /**
-   * Returns the segment, or a resized copy if the segment would be too small or more than half
-   * empty with the given contents.
+   * Returns a segment with space for {@code records} records that total {@code length} bytes. The
+   * given segment is reused unless it is too small or would be more than half empty. In those
+   * cases, a resized copy is returned.
    */
   private static byte[] resizeToFit(byte[] segment, int records, int length) {
     int needed = SLOTS_AT + records * SLOT_BYTES + length;

@@ -85,8 +85,8 @@ final class NftBackendSets {
   }
 
   /**
-   * Returns the backend set of the longest, and thus most specific, glob that matches the map.
-   * Returns null if none matches.
+   * Returns the name of the nftables set that lists the map's valid backends, or null if none is
+   * configured. Sets are configured by globs of map names, and the longest matching glob wins.
    */
   private @Nullable String backendSetNameForMap(String map) {
     return sets.entrySet().stream()

@@ -177,8 +177,8 @@ final class NftElementWriter {
    * kernel starts an element's timeout only when the write completes, so the expiry can be late by
    * up to the write's duration.
    *
-   * <p>An element that expires even later than the write's duration explains was refreshed by a
-   * packet, and is left unchanged.
+   * <p>If an expiry is late by more than that duration, a packet has refreshed the element, and the
+   * element is left unchanged.
    */
   private void rewriteElementsThatWouldExpireTooLate(List<Element> sent, long writeDurationMs)
       throws IOException, InterruptedException, FencedException {

@@ -192,11 +192,10 @@ final class NftMapSync {
       } else if (current == null && seenByPoller.test(each.key())) {
         deletedLocally++;
       } else if (current == null && wanted.wasDeletedDuringWrite(each, now)) {
-        // Do not restore the element, because it was deleted from the replicated state while this
-        // write was running. Keep this check after the seenByPoller check. For an element that was
-        // deleted on this host, seenByPoller is true only until the deletion is committed, and this
-        // check is true from then on. In the opposite order, a commit between the two checks would
-        // escape both.
+        // Do not restore an element that was deleted from the replicated state during this write.
+        // This check must follow the seenByPoller check. A local deletion is visible to
+        // seenByPoller until it commits, and to this check afterwards. In the opposite order, both
+        // checks would miss a deletion that commits between them.
         tally.unchanged(1);
       } else if (!isValidBackend.test(each.data())) {
         tally.refused(
@@ -244,8 +243,8 @@ final class NftMapSync {
    * Returns whether an element must be removed from the local nftables map because it was deleted
    * from the replicated state after its last use.
    *
-   * <p>Always returns false if this host replicates its own map to the cluster and found the
-   * element in its last scan. The local map then takes precedence over the replicated state.
+   * <p>An element is never removed if this host found it in its last scan for changes to replicate.
+   * The local map is then the source of the replicated state, so it takes precedence.
    */
   private boolean shouldRemoveBecauseDeletedInCluster(Element current) {
     return !seenByPoller.test(current.key())

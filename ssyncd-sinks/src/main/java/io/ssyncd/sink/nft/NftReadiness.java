@@ -37,8 +37,13 @@ import org.slf4j.LoggerFactory;
  * failover. The check has its own netlink socket, so that a long write does not delay it. The
  * ruleset is read again only after it has changed.
  *
- * <p>A map must exist if {@code nft.maps} names it literally, or matches it by glob while the
- * cluster has records for it. At least one map that {@code nft.maps} selects must exist.
+ * <p>These maps must exist:
+ *
+ * <ul>
+ *   <li>Every map whose exact name is in {@code nft.maps}.
+ *   <li>Every map that has replicated records and matches a glob in {@code nft.maps}.
+ *   <li>At least one of the maps that {@code nft.maps} selects.
+ * </ul>
  */
 final class NftReadiness implements ReadinessPoller.Check {
   private static final Logger log = LoggerFactory.getLogger(NftReadiness.class);
@@ -183,8 +188,9 @@ final class NftReadiness implements ReadinessPoller.Check {
           : Readiness.unavailable("no active rule uses the map " + map.name());
     }
     if (!activeRules.hasIpv4DnatRule() && !activeRules.hasIpv6DnatRule()) {
-      // The table has no DNAT rule. That is normal for a farm that uses direct server return or
-      // routes by firewall mark, but an empty nat chain indicates that rules are missing.
+      // The table has no DNAT rule, which is normal for a farm that uses direct server return or
+      // routes by firewall mark. Report missing rules only if the table also has an empty nat
+      // chain.
       return activeRules.emptyDnatChains().isEmpty()
           ? Readiness.READY
           : Readiness.unavailable(
@@ -195,10 +201,10 @@ final class NftReadiness implements ReadinessPoller.Check {
     boolean ipv6 =
         key.contains(FieldType.IPV6_ADDR)
             || (!key.contains(FieldType.IPV4_ADDR) && !activeRules.hasIpv4DnatRule());
-    // Decide whether this map's IP version is in use, and therefore needs IP forwarding. Hosts
-    // often load rules for both IPv4 and IPv6, but serve only one version. The version is in use if
-    // the map has replicated records. If no map of the nftables table has records yet, assume that
-    // a dual-stack table serves only IPv4.
+    // Require IP forwarding only if this map's IP version is in use, because hosts often load IPv4
+    // and IPv6 rules but serve only one version. A version is in use if its map has replicated
+    // records. While no map in the table has records, assume that a table with rules for both
+    // versions serves only IPv4.
     boolean inUse =
         mapsWithRecords.contains(map.name())
             || (mapsWithRecords.stream().noneMatch(other -> tableNameOfMap(other).equals(table))

@@ -249,10 +249,9 @@ public final class NftSink implements SessionSink {
     }
     Optional<RecentToNftConverter> recent = scopes.findXtRecentConverterForMap(mapName);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, mapName));
-    // Decide whether to compare all records with the nftables map, or only those that changed since
-    // the last write. The changed records are enough for a follower's background write, because
-    // only ssyncd changes the map on a follower. The periodic full write, whose request names no
-    // maps, still compares all records.
+    // A follower's background write compares only the records that changed since the last write,
+    // because nothing but ssyncd changes the map on a follower. All other writes compare every
+    // record, including the periodic full write (a request that names no maps).
     Map<SessionKey, SessionRecord> recordsByKey =
         order.routine() && recent.isEmpty() ? NftRecordsToWrite.byKey(records) : Map.of();
     NftRecordsToWrite changed =
@@ -372,8 +371,7 @@ public final class NftSink implements SessionSink {
   }
 
   /**
-   * Returns whether records of another kind, such as the entries of an xt_recent table, are written
-   * into this host's maps.
+   * Returns whether this host writes the entries of the given xt_recent table into an nftables map.
    */
   boolean isXtRecentTableWrittenToNftMap(Scope sourceScope) {
     return sourceScope.kind() != Kind.NFT && !scopes.targetMaps(sourceScope).isEmpty();

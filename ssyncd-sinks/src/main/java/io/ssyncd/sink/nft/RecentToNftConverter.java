@@ -82,8 +82,9 @@ final class RecentToNftConverter {
   }
 
   /**
-   * Returns one element for each client of the map's IP version. The element's value is the mark of
-   * the backend that the client used last.
+   * Converts the replicated xt_recent entries to one map element per client. Clients with a
+   * different IP version than the map are skipped. An element's value is the firewall mark of the
+   * backend that the client used last.
    */
   Collection<NftEntry> convert(MapShape map, TableView cluster) {
     int length = map.key().bytes();

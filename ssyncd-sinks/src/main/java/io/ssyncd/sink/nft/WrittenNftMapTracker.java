@@ -57,10 +57,9 @@ final class WrittenNftMapTracker {
   private final Set<Scope> mapsWithLostElements = ConcurrentHashMap.newKeySet();
 
   /**
-   * Whether {@link #drainMapsNeedingRewrite} was called since the last {@link
-   * #checkForLostElements}. Only a follower calls the first method, so this flag shows that the
-   * member is a follower. The check for lost elements is skipped if the flag is false, because it
-   * must not run on the leader.
+   * Whether this member appears to be a follower. {@link #checkForLostElements} must not run on the
+   * leader, so it requires this flag and resets it. {@link #drainMapsNeedingRewrite}, which only
+   * followers call, sets the flag.
    */
   private final AtomicBoolean polledSinceVerify = new AtomicBoolean();
 

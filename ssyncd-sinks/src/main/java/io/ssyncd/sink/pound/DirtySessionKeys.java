@@ -79,8 +79,11 @@ final class DirtySessionKeys {
   }
 
   /**
-   * Marks the keys from {@link #drain} as dirty again after a failed write. Null marks all
-   * sessions.
+   * Marks sessions for comparison with Pound again, because the write that should have updated them
+   * failed.
+   *
+   * @param drainedKeys the keys that {@link #drain} returned for that write, or null for all
+   *     sessions
    */
   synchronized void markDirtyAgain(@Nullable Set<HttpKey> drainedKeys) {
     if (drainedKeys == null) {

@@ -25,9 +25,9 @@ final class LostPoundSessionTracker {
   private final AtomicInteger count = new AtomicInteger();
 
   /**
-   * The replicated state, or null unless the last write to Pound was a follower's background write.
-   * A follower uses it to check whether a session that Pound deleted has also expired in the
-   * cluster. Such a session need not be written again.
+   * The replicated state. It is set by a follower's background write to Pound, and reset to null by
+   * any other write. When Pound deletes a session, the follower looks it up here, because a session
+   * that has also expired in the cluster need not be written again.
    */
   private volatile @Nullable TableView standbyTable;
 

@@ -239,9 +239,9 @@ public final class PoundSink implements SessionSink {
     if (order.dryRun()) {
       planWrite(order, null, farm, description, tally, before);
     } else {
-      // After the system clock jumps, the sessions must be written to Pound again. Read the clock
-      // offset before the write starts. If this write is such a rewrite and it succeeds, that
-      // offset becomes the baseline for detecting the next jump.
+      // A jump of the system clock requires the sessions to be written to Pound again. Read the
+      // clock offset before writing. After a successful rewrite, the next jump is measured against
+      // this offset.
       long clockErrorMs = link.timestampConverter().clockOffsetMs();
       boolean afterClockStep = link.timestampConverter().needsSessionRewriteAfterClockStep();
       boolean incremental = (order.routine() || order.promotion()) && !link.isUnwritten();
@@ -372,16 +372,21 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * Returns a dump (a full listing) of Pound's sessions. Requests a new dump only if the last one
-   * cannot be reused.
+   * Returns a dump (a full listing) of Pound's sessions, reusing the last dump if possible.
    *
-   * <p>ssyncd keeps the last dump up to date by applying Pound's session events to it. An old dump
-   * is therefore reused for a dry run, a new leader's write, a follower's background write, or
-   * while Pound serves clients.
+   * <p>ssyncd keeps the last dump current by applying Pound's session events to it. These writes
+   * can therefore reuse a dump of any age:
    *
-   * <p>After an interrupted write, Pound sends no session events until the next dump. Without those
-   * events, a follower cannot tell whether Pound serves clients. The follower therefore requests a
-   * dump to restart the events, and skips the current write.
+   * <ul>
+   *   <li>a dry run
+   *   <li>a new leader's write
+   *   <li>a follower's background write
+   *   <li>a write while Pound serves clients
+   * </ul>
+   *
+   * <p>After an interrupted write, Pound sends no events until the next dump, so a follower cannot
+   * tell whether Pound serves clients. The follower then requests a dump and skips the current
+   * write.
    */
   private Dump reuseOrRequestSessionDump(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {

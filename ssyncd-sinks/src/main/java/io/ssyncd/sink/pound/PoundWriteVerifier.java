@@ -100,8 +100,9 @@ record PoundWriteVerifier(
     }
 
     /**
-     * Returns the listed backend index, {@link #NOT_LISTED} if poundctl did not list the session,
-     * or null if the key is not checked.
+     * Returns the index of the backend that poundctl listed for the session, or {@link #NOT_LISTED}
+     * if poundctl did not list the session. Returns null if the session is not one of those being
+     * verified.
      */
     @Nullable Long listedBackendIndex(HttpKey key) {
       return backends.get(key);

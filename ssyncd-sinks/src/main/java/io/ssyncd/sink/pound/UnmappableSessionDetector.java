@@ -45,9 +45,9 @@ final class UnmappableSessionDetector {
   private static final Duration BACKEND_IN_USE_PERIOD = Duration.ofMinutes(1);
 
   /**
-   * The maximum size of {@link #usedNanos}, which bounds its memory use. Beyond this limit, this
-   * class cannot tell that the leader still uses a backend that this host lacks. Sessions of such a
-   * backend then make this member not ready only if its pound.cfg differs from the leader's.
+   * The maximum number of backends that are tracked as missing on this host but in use on the
+   * leader ({@link #usedNanos}). The limit bounds memory use. Sessions of an untracked backend
+   * count as a readiness problem only if this host's pound.cfg differs from the leader's.
    */
   private static final int MAX_BACKENDS = 4096;
 
@@ -149,10 +149,10 @@ final class UnmappableSessionDetector {
    * Returns whether this host's Pound would accept the replicated sessions, as of the last scan.
    * May be called from any thread.
    *
-   * <p>A session whose backend is missing from the local pound.cfg counts as a problem only on a
-   * follower. Each scan therefore computes one result for a follower and one for a leader, and this
-   * method picks by the current role. With a single result, a newly elected leader would still
-   * report its problem from before the election, and give up leadership.
+   * <p>A backend that is missing from the local pound.cfg is a problem on a follower, but not on
+   * the leader. Each scan computes a result for both roles, so the result is correct immediately
+   * after an election. Otherwise a new leader would report the problem until the next scan, and
+   * give up leadership.
    */
   Readiness readiness() {
     return leadersDigest.isPresent() ? asFollower : asLeader;
@@ -205,9 +205,9 @@ final class UnmappableSessionDetector {
         refused.merge(reason, 1L, Long::sum);
       }
     }
-    // Remember the backends that are missing both on this host and on the leader, because an
-    // operator removed those on purpose. Remember none if the leader has not reported the checksum
-    // of its pound.cfg, because the two files cannot be compared then.
+    // Remember the backends that neither this host nor the leader has, because an operator removed
+    // them on purpose. Identifying them requires the checksum of the leader's pound.cfg, so
+    // remember none until the leader reports it.
     removedEverywhere = leaderConfigDigest.isPresent() ? removed : Set.of();
     return refused;
   }

@@ -8,10 +8,15 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * Writes entries with the legacy module's restore command, {@code *addr;ttl;stamp;stamp;}, and
- * works around its limits. The command takes one entry per write. It does not support IPv6, so
- * those entries are written as on a stock kernel. It appends to an existing row, so that row is
- * deleted first. It keeps timestamps on the kernel stack, so at most 20 are sent.
+ * Writes entries with the restore command of the legacy xt_recent patch, {@code
+ * *addr;ttl;stamp;stamp;}. This class works around the command's limits:
+ *
+ * <ul>
+ *   <li>It takes only one entry per write.
+ *   <li>It does not support IPv6, so IPv6 entries are written as on an unpatched kernel.
+ *   <li>It appends to an existing row, so that row is deleted first.
+ *   <li>It keeps timestamps on the kernel stack, so at most 20 are sent.
+ * </ul>
  */
 final class LegacyModuleRecentWriter extends StockModuleRecentWriter {
   /**

@@ -27,9 +27,9 @@ final class RecentFarmRoutingCheck implements AutoCloseable {
   }
 
   /**
-   * Returns whether this host has IPv4 forwarding, a DNAT rule, and an SNAT or MASQUERADE rule.
-   * Each key describes one of these features. Members compare the result; see {@link
-   * io.ssyncd.node.Endpoint#optionalHostFeatures}.
+   * Returns whether this host has each of three features: IPv4 forwarding, a DNAT rule, and an SNAT
+   * or MASQUERADE rule. The map's keys describe the features. Members compare their maps to find a
+   * feature that one host lacks; see {@link io.ssyncd.node.Endpoint#optionalHostFeatures}.
    */
   Map<String, Boolean> detectIpForwardingAndNatRules() throws IOException {
     Map<String, Boolean> parts = new HashMap<>();

@@ -47,12 +47,11 @@ final class RecentReadiness implements ReadinessPoller.Check {
 
   /**
    * A replicated entry that does not fit into this host's xt_recent table. The readiness check
-   * later looks the entry up again. If it has left the replicated state, the leader's table had no
-   * space for it either.
+   * waits, and then looks the entry up again. If the entry is still replicated, the leader has not
+   * evicted it, so the leader's table is larger than this host's.
    *
-   * @param sinceNanos when the wait before that lookup began
-   * @param fitsInLeaderTable whether the previously watched entry was still replicated after its
-   *     wait, which shows that the leader's table is larger than this host's
+   * @param sinceNanos when the wait began
+   * @param fitsInLeaderTable the result of the previous lookup, which is reported during the wait
    */
   private record EntryBeyondCapacity(
       SessionRecord entry, long sinceNanos, boolean fitsInLeaderTable) {}
@@ -153,10 +152,10 @@ final class RecentReadiness implements ReadinessPoller.Check {
   /**
    * Returns whether this host's xt_recent table is too small for the replicated entries.
    *
-   * <p>A brief excess is normal even if the leader's table has the same size. When the leader's
-   * table is full, a new entry is replicated before the leader notices the entry that its kernel
-   * evicted. The table therefore counts as too small only if the excess lasts 1 ms for each entry
-   * that the table can hold, and at least 1.5 s.
+   * <p>The entries may briefly outnumber the table's capacity even if the leader's table has the
+   * same size. The reason is that the leader replicates a new entry before it notices which entry
+   * its kernel evicted. The excess must therefore last 1 ms per row of capacity, and at least 1.5
+   * s.
    */
   private boolean isTooSmall(String name, int capacity, TableView table) {
     Scope scope = Scope.table(name);

@@ -75,8 +75,8 @@ final class RecentReportAnnotator {
   }
 
   /**
-   * Adds notes on what the kernel module cannot restore, and on why the plan skips or removes
-   * entries.
+   * Adds notes to the write report that explain what the kernel module cannot restore, and why
+   * entries are skipped or removed.
    */
   void addNotesOnIncompleteRestore(RecentWritePlan plan, RecentWritePlan.PlanContext context) {
     if (plan.removalsDueToClusterDeletionCount() > 0) {

@@ -229,8 +229,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
   }
 
   /**
-   * Stops the background removal of expired xt_recent rows. The iptables rules keep matching each
-   * remaining row for one full lifetime from the time when ssyncd wrote the row.
+   * Stops the background removal of expired xt_recent rows. The remaining rows then match iptables
+   * rules for too long, because the kernel counts their age from the time when ssyncd wrote them.
    */
   @Override
   public synchronized void close() {

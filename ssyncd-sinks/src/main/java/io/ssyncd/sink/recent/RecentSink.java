@@ -207,9 +207,14 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   }
 
   /**
-   * Returns the names of the xt_recent tables to write. These are the requested tables, or all
-   * existing and all replicated tables if the request names none. A follower's background write,
-   * and a write while this host serves clients, also include the other tables of the same farms.
+   * Returns the names of the xt_recent tables to write:
+   *
+   * <ul>
+   *   <li>If the request names no tables, all tables that exist on this host or have replicated
+   *       entries.
+   *   <li>Otherwise the requested tables. The other tables of their farms are added for a
+   *       follower's background write, and while this host may be serving clients.
+   * </ul>
    */
   private SortedSet<String> tablesToWrite(WriteOrder order, SortedSet<String> existingTables) {
     SortedSet<String> names = new TreeSet<>();

@@ -178,10 +178,10 @@ final class RecentWriteExecutor {
   }
 
   /**
-   * Discards the cached rows of an xt_recent table if the kernel has re-created the table.
+   * Returns whether rows that disappear from this xt_recent table must also be deleted from the
+   * replicated state. That is true only on the leader.
    *
-   * @return whether the deletion of a row from this kernel table must be replicated to the cluster,
-   *     which is true only on the leader
+   * <p>First discards the table's cached rows if the kernel has re-created the table.
    */
   private boolean refreshAndCheckIfDeletionsAreReplicated(KernelTable table) throws IOException {
     if (!order.dryRun() && table.isAnew(tables.files())) {

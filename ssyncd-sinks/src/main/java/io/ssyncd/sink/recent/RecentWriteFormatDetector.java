@@ -20,10 +20,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Detects which write format the loaded xt_recent module supports. ssyncd's patched module is
- * recognized by its version. The legacy patched module and the stock module both have no version,
- * so the legacy restore command is tried once with an entry that must be written anyway. A stock
- * module rejects that command without side effects.
+ * Detects which write format the loaded xt_recent module supports.
+ *
+ * <p>ssyncd's patched module is recognized by its version. The stock module and the patched module
+ * of the C++ ssyncd have no version. To tell those two apart, this class tries the C++ ssyncd's
+ * restore command once, with an entry that must be written anyway. The stock module rejects that
+ * command without side effects.
  */
 final class RecentWriteFormatDetector {
   private static final Logger log = LoggerFactory.getLogger(RecentWriteFormatDetector.class);

@@ -55,11 +55,13 @@ final class RecentWritePlan {
   }
 
   /**
-   * Returns the xt_recent rows to remove from the kernel. A row is obsolete if its replicated entry
-   * was deleted or has expired, or if its client has moved to another backend.
+   * Returns the obsolete xt_recent rows, which must be removed from the kernel. A row is obsolete
+   * if its replicated entry was deleted or has expired, or if its client has moved to another
+   * backend.
    *
-   * <p>ssyncd itself wrote most of these rows. An unpatched kernel treats a written row as just
-   * seen, so the iptables rules would keep matching the row unless it is removed.
+   * <p>Waiting for these rows to age out is not enough. ssyncd wrote most of them, and an unpatched
+   * kernel gives a written row the current time. The iptables rules would then keep matching the
+   * row.
    */
   List<RecentAddress> obsoleteRows() {
     return stale;

@@ -49,8 +49,8 @@ final class LegacyNatTable {
   private static final int TARGET_NAME_BYTES = 29;
 
   /**
-   * Reads are retried, because the kernel rejects a read if the table was replaced after its size
-   * was queried.
+   * The maximum number of attempts to read the nat table. The kernel rejects a read if the table
+   * was replaced after its size was queried.
    */
   private static final int ATTEMPTS = 3;
 

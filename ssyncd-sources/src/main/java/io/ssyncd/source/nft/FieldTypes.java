@@ -147,8 +147,8 @@ public record FieldTypes(List<FieldType> fields) {
   }
 
   /**
-   * Parses one text per field into a record's bytes. Returns empty if a field is missing or
-   * invalid.
+   * Encodes a key or value for a replicated record. {@code texts} holds one string in nft syntax
+   * for each field. Returns empty if a field is missing or invalid.
    */
   Optional<Bytes> bytes(List<String> texts) {
     ByteBuffer all = ByteBuffer.allocate(bytes());

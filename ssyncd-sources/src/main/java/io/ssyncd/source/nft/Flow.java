@@ -3,13 +3,12 @@ package io.ssyncd.source.nft;
 import io.ssyncd.session.Bytes;
 
 /**
- * A new connection that conntrack reported, with the addresses and ports of its first packet.
+ * A new connection that conntrack reported, with the addresses and ports of its first packet. Each
+ * address has 4 or 16 bytes. Both ports are 0 if the protocol has no ports.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  *
- * @param source an address of 4 or 16 bytes, like {@code destination}
  * @param protocol the IP protocol number
- * @param sourcePort 0 for a protocol without ports, like {@code destinationPort}
  */
 public record Flow(
     Bytes source, Bytes destination, int protocol, int sourcePort, int destinationPort) {

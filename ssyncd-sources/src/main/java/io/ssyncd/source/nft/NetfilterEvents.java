@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class NetfilterEvents implements Closeable {
   /**
-   * The multicast groups {@code NFNLGRP_CONNTRACK_NEW} and {@code NFNLGRP_NFTABLES} from
-   * nfnetlink.h.
+   * The netlink multicast group for new connections ({@code NFNLGRP_CONNTRACK_NEW} in nfnetlink.h).
+   * {@link #RULES} is the group for ruleset changes ({@code NFNLGRP_NFTABLES}).
    */
   private static final int NEW_FLOWS = 1;
 

@@ -42,8 +42,8 @@ final class NetlinkMaps implements NftMaps {
   private static final int MESSAGE_BYTES = 60_000;
 
   /**
-   * Lookups are batched in small groups, because the socket buffer holds only a few hundred
-   * responses.
+   * The maximum number of element lookups that are sent together. It is small because the socket
+   * buffer holds only a few hundred responses.
    */
   private static final int LOOKUP_BATCH_SIZE = 64;
 

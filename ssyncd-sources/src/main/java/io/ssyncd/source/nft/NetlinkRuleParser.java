@@ -215,9 +215,8 @@ final class NetlinkRuleParser {
   }
 
   /**
-   * Parses a netlink message that lists the elements of the given map. The map is one of those
-   * whose elements are needed to interpret the table's rules; see {@link
-   * #mapsNeededToInterpretRules}.
+   * Parses a netlink message that lists the elements of a map that the table's rules refer to.
+   * {@link #mapsNeededToInterpretRules} returns the names of those maps.
    */
   void parseMapElementsMessage(String map, NetlinkMessages message) {
     NetlinkAttributes list = message.attributes();

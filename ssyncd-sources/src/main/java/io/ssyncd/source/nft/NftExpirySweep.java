@@ -12,9 +12,11 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Deletes expired nftables records from the replicated state if the local kernel has no element for
- * them. The normal map scan misses these records, because it deletes only elements that it has
- * seen. Such a record expired while no member was scanning, or before it could be written to the
- * kernel. One instance belongs to one poller. Not thread-safe.
+ * them. One instance belongs to one poller. Not thread-safe.
+ *
+ * <p>A normal map scan deletes a record only after it has seen the element in the kernel. It misses
+ * a record that expired while no member was scanning, or before ssyncd could write it to the
+ * kernel.
  */
 final class NftExpirySweep {
   /** How long a record is kept after its expiry, to allow for clock differences between members. */

@@ -25,8 +25,10 @@ final class NftMapScan {
   private boolean changed;
 
   /**
-   * @param clockSetbackMs the sum of all backward steps of this host's wall clock
-   * @param stopped when true, aborts the scan with a {@link CancellationException}
+   * Creates a scan of one nftables map.
+   *
+   * @param clockSetbackMs the total time by which this host's wall clock has been set back
+   * @param stopped returns true to abort the scan, which then throws {@link CancellationException}
    */
   NftMapScan(NftMapTracker map, long clockSetbackMs, BooleanSupplier stopped) {
     this.map = map;
@@ -35,11 +37,11 @@ final class NftMapScan {
   }
 
   /**
-   * Lists the map, then looks up the missing elements by key, because a listing can omit live
-   * elements while others expire.
+   * Reads all elements of the map. The kernel's listing can omit unexpired elements, so each cached
+   * element that the listing lacks is then looked up by key.
    *
-   * @return false if the map was removed or re-created, in which case missing elements are not
-   *     deletions
+   * @return false if the map was removed or re-created; its missing elements must then not be
+   *     replicated as deletions
    */
   boolean scanAll(NftMaps kernelMaps) throws IOException {
     MapShape shape = map.shape();

@@ -28,10 +28,10 @@ import java.util.concurrent.TimeUnit;
  */
 final class NftMapTracker {
   /**
-   * The number of scans, after a map's first scan, that look for outdated leftovers. The kernel's
-   * first listing may omit elements, so an element that appears later is not necessarily new. It
-   * may be a leftover whose replicated record has since been deleted or updated. After these scans,
-   * every element that appears is assumed to be new.
+   * The number of scans, after a map's first scan, that check whether a newly seen element is
+   * outdated. The first scan can miss an element, and the cluster may already have deleted or
+   * updated that element's record. After these scans, every newly seen element is assumed to be
+   * new.
    */
   static final int STALE_CHECK_SCANS = 10;
 
@@ -58,9 +58,10 @@ final class NftMapTracker {
 
   /**
    * Element flag: the kernel's element is outdated, because the cluster has deleted its record or
-   * holds a newer version. The element is not replicated until a packet refreshes it. While the
-   * flag is set, {@link NftElementCache#reportedExpiryMs} holds the time at which it was set, not
-   * an expiry time.
+   * holds a newer version. The element is not replicated until a packet refreshes it.
+   *
+   * <p>For a flagged element, {@link NftElementCache#reportedExpiryMs} stores when the element was
+   * flagged, instead of an expiry time.
    */
   private static final int OUTDATED = 4;
 
@@ -80,9 +81,9 @@ final class NftMapTracker {
   private long firstScanEndMs;
 
   /**
-   * How many of the {@link #STALE_CHECK_SCANS} scans remain. During these scans, an element that
-   * appears for the first time is not replicated if it is an outdated leftover; see {@link
-   * #wasAlreadyOutdatedAtFirstScan}.
+   * The number of remaining scans that check whether a newly seen element is outdated. An element
+   * is outdated if the cluster has deleted its record or holds a newer one. See {@link
+   * #STALE_CHECK_SCANS}.
    */
   private int staleCheckScansLeft;
 
@@ -271,10 +272,14 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns whether an element that a scan sees for the first time is an outdated leftover, which
-   * must not be replicated as new. That is the case if the element existed at the map's first scan,
-   * and the cluster had deleted its record or held a newer one. The first scan can miss such an
-   * element, because the kernel's listing can omit elements; see {@link NftMaps#list}.
+   * Returns whether a newly seen element is outdated, and must not be replicated. The kernel's
+   * listing can omit elements (see {@link NftMaps#list}), so a newly seen element may be old. It is
+   * outdated if both conditions hold:
+   *
+   * <ul>
+   *   <li>It already existed at the map's first scan.
+   *   <li>The cluster had deleted its record, or holds a newer one.
+   * </ul>
    *
    * <p>This check runs only for {@link #STALE_CHECK_SCANS} scans, because it would also reject an
    * element that an operator adds with an old expiry time.
@@ -285,9 +290,8 @@ final class NftMapTracker {
       return false;
     }
     OpaqueRecord record = local.toRecord();
-    // The element is not an outdated leftover if the cluster deleted its record only after the
-    // map's first scan. It must have been added to the kernel again since then, for example from a
-    // saved copy of the map, so it must be replicated.
+    // If the record was deleted after the map's first scan, the element has been added to the
+    // kernel again, for example from a saved copy of the map. Treat the element as new.
     if (reporter.isDeleting(record.key())
         || reporter.table().droppedAtMs(record.key()).orElse(Long.MIN_VALUE) > firstScanEndMs) {
       return false;
@@ -379,8 +383,8 @@ final class NftMapTracker {
 
   /**
    * Replicates the deletion of elements that have disappeared from the kernel's map, and removes
-   * them from the cache. The caller must first have looked up the keys in the kernel. A key is
-   * skipped if the current scan or that lookup found its element with an expiry time.
+   * them from the cache. The caller must first look up the keys in the kernel. Elements that the
+   * scan or the lookup found are kept, unless they no longer have an expiry time.
    *
    * @return whether any deletion was submitted for replication
    */

@@ -27,7 +27,9 @@ final class NftProgram {
   private final Path program;
 
   /**
-   * @param commandPrefix a command prefix that runs nft in another network namespace; usually empty
+   * Creates a runner for the nft executable at {@code program}.
+   *
+   * @param commandPrefix a command that runs nft in another network namespace; usually empty
    */
   NftProgram(List<String> commandPrefix, Path program) {
     this.commandPrefix = List.copyOf(commandPrefix);

@@ -16,8 +16,8 @@ final class NftScriptBuilder {
       Pattern.compile("/dev/stdin:(\\d+):[-0-9]+: Error: (?:Could not process rule: )?(.*)");
 
   /**
-   * Commands are kept short, because nft reports the wrong element in an error if a command exceeds
-   * one 64 KB netlink message.
+   * Limits the size of one nft command. If a command exceeds one 64 KB netlink message, nft's error
+   * messages name the wrong element.
    */
   private static final int MAX_ELEMENTS_PER_COMMAND = 300;
 

@@ -34,8 +34,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class NftSource implements SessionSource {
   /**
-   * The feed (the unit whose replication is started and stopped as a whole) that covers all
-   * nftables maps.
+   * Identifies all nftables maps as one group. Their replication is started and stopped together.
    */
   public static final Feed FEED = new Feed(Kind.NFT, Feed.ALL_TABLES);
 

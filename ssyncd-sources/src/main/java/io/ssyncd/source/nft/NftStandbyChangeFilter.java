@@ -17,6 +17,8 @@ final class NftStandbyChangeFilter {
   private final RecentlyCreatedRecords created = new RecentlyCreatedRecords();
 
   /**
+   * Creates a filter that recognises the elements that ssyncd wrote.
+   *
    * @param written returns the record that ssyncd last wrote to the kernel for a key, or null if
    *     unknown
    */

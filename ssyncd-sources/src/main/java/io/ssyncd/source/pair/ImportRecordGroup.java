@@ -5,12 +5,12 @@ import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.SessionKey;
 
 /**
- * Identifies a Pound service or an xt_recent table, the units that can lose all their records at
- * once.
+ * Identifies the Pound service or xt_recent table that an imported record belongs to. Records are
+ * grouped this way because a service or table can lose all its records at once.
  *
  * @param farmOrTable the name of the farm or table
- * @param listener -1 for a table
- * @param service -1 for a table
+ * @param listener the listener's ID, or -1 for a table
+ * @param service the service's ID, or -1 for a table
  */
 record ImportRecordGroup(String farmOrTable, long listener, long service) {
   static ImportRecordGroup of(SessionKey key) {

@@ -69,16 +69,17 @@ public record ImportReport(
       SortedMap<String, Long> refused) {}
 
   /**
-   * What the import has learned about the legacy master's jiffies counter and wall clock.
+   * What the import has learned about the legacy master's jiffies counter and wall clock. A live
+   * update is a change that the master sends after its initial dump.
    *
    * @param jiffiesPerSecond the configured or default tick rate
    * @param measured the tick rate measured from live updates; empty until known
-   * @param anchored whether a live xt_recent update has arrived. If so, the ages of imported
-   *     entries are accurate to 2 s. If not, the newest entry is assumed to have just been seen, so
-   *     all entries look too young.
-   * @param sessionLagMs this host's time minus the timestamp of a live session update, as the
-   *     minimum over all updates; negative if the master's clock is ahead, and empty before the
-   *     first live update
+   * @param anchored whether a live xt_recent update has arrived, which makes the ages of imported
+   *     entries accurate to 2 s. Until then, the newest entry gets age 0, so all entries look too
+   *     young.
+   * @param sessionLagMs how far the master's clock is behind this host's, estimated as the lowest
+   *     age of a live session update on arrival. Negative if the master's clock is ahead, and empty
+   *     before the first live update.
    */
   public record Time(
       int jiffiesPerSecond, OptionalInt measured, boolean anchored, OptionalLong sessionLagMs) {}

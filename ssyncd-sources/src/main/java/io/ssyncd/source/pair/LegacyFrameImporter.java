@@ -47,6 +47,8 @@ final class LegacyFrameImporter {
   private long clears;
 
   /**
+   * Creates an importer that submits the legacy master's records to the ingest queue.
+   *
    * @param intakeClosed returns true once the ingest queue is permanently closed, which ends the
    *     import
    */
@@ -174,8 +176,8 @@ final class LegacyFrameImporter {
   }
 
   /**
-   * Counts a record as imported even though its frame was skipped because it changed nothing. This
-   * applies only if the record was imported earlier or already exists in the cluster.
+   * Adds an unchanged record to the set of imported records, although its frame was skipped. Does
+   * nothing if the record was never imported and the cluster does not have it.
    */
   private void includeUnchangedRecordInStatistics(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicatedRecord(key) != null) {
@@ -214,8 +216,8 @@ final class LegacyFrameImporter {
   }
 
   /**
-   * Returns whether this cluster has seen the record in use more recently than the legacy master
-   * did.
+   * Returns whether the cluster's copy of the record has a later last-use time than the copy that
+   * the legacy master deleted.
    */
   private boolean hasClusterSeenLaterUseThanMaster(SessionKey key) {
     SessionRecord replicated = keyMapper.findReplicatedRecord(key);

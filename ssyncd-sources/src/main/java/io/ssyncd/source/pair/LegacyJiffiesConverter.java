@@ -79,8 +79,8 @@ final class LegacyJiffiesConverter {
 
   /**
    * Estimates the wall-clock time at which the legacy master's jiffies counter was zero. Each
-   * received timestamp shows the latest time at which that can have been, and {@code zeroMs} keeps
-   * the earliest of those times. {@code newest} is the highest jiffies value received.
+   * received timestamp gives an upper bound for that time. {@code zeroMs} is the lowest of these
+   * bounds, and {@code newest} is the highest jiffies value received.
    */
   private static final class JiffiesOriginEstimate {
     long zeroMs = Long.MAX_VALUE;
@@ -106,9 +106,13 @@ final class LegacyJiffiesConverter {
 
   /**
    * Returns a short reason code if a jiffies timestamp from the legacy master is implausible, or
-   * null otherwise. A timestamp is implausible if it exceeds any realistic uptime. It is also
-   * implausible if it is further ahead of the last live update than the counter can have advanced
-   * since then.
+   * null otherwise. A timestamp is implausible in two cases:
+   *
+   * <ul>
+   *   <li>It exceeds any realistic uptime.
+   *   <li>It implies that the counter has advanced impossibly fast since the master's last live
+   *       update.
+   * </ul>
    *
    * <p>The time since that update is measured with both the wall clock and the monotonic clock. The
    * larger result is used, because one clock may have been paused or set.

@@ -126,9 +126,9 @@ final class RecentEntryImporter {
   }
 
   /**
-   * Converts the timestamps of an xt_recent entry that {@link #storeForLaterTimestampConversion}
-   * stored from jiffies to wall-clock time, and returns the entry to replicate. Returns null if the
-   * entry is unknown, unchanged or older than the replicated entry.
+   * Returns the xt_recent entry to replicate for a key, with its jiffies timestamps converted to
+   * wall-clock time. The entry must have been stored by {@link #storeForLaterTimestampConversion}.
+   * Returns null if the entry is unknown, unchanged or older than the replicated entry.
    */
   @Nullable RecentEntry toEntryIfChanged(RecentKey key) {
     EntryWithJiffiesTimestamps row = rawEntries.get(key);

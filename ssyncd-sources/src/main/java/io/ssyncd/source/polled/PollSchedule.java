@@ -40,9 +40,9 @@ public final class PollSchedule {
   public static final int LOOKS_WEIGHED = 4;
 
   /**
-   * The longest scan interval during a table's first few scans, while its scan cost is still being
-   * measured. The interval may be longer if those scans would otherwise use more than {@link
-   * #WARM_UP_SHARE} of a CPU.
+   * Limits a table's scan interval during its first few scans, while the cost of a scan is still
+   * being measured. The limit is raised if those scans would use more than {@link #WARM_UP_SHARE}
+   * of one CPU.
    */
   static final long WARM_UP_NANOS = 1_000_000_000;
 
@@ -72,9 +72,10 @@ public final class PollSchedule {
   }
 
   /**
-   * Creates an empty schedule.
+   * Creates a schedule that has no tables yet.
    *
-   * @param maxShare the share of one CPU for scanning all tables; a single table may use half of it
+   * @param maxShare the fraction of one CPU that the scans of all tables may use together; a single
+   *     table may use half as much
    */
   public PollSchedule(Duration interval, double maxShare) {
     this.intervalNanos = interval.toNanos();

@@ -10,12 +10,15 @@ import java.util.Objects;
  * Remembers when this host assigned a backend to a client for which it had no local record.
  * Thread-safe.
  *
- * <p>The time resolves a conflict if the cluster already has a replicated record with a different
- * backend for that client. At first the replicated backend wins, because this host chose its
- * backend without knowing that record. The local backend wins once the client has kept using it for
- * {@link #SETTLE_TIME}.
+ * <p>The cluster may already have a different backend for that client. The time of the assignment
+ * then decides which backend wins:
  *
- * <p>If this class no longer remembers the assignment, the newer of the two records wins.
+ * <ul>
+ *   <li>At first, the replicated backend wins, because this host chose without knowing it.
+ *   <li>Once the client has used the local backend for {@link #SETTLE_TIME}, the local backend
+ *       wins.
+ *   <li>If the time is no longer remembered, the newer of the two records wins.
+ * </ul>
  */
 public final class RecentlyCreatedRecords {
   /**
@@ -27,9 +30,8 @@ public final class RecentlyCreatedRecords {
   static final Duration SETTLE_TIME = Duration.ofSeconds(10);
 
   /**
-   * How long {@link #onCreated} keeps a record's first creation time. If the record is created
-   * again at least this long after its last creation or deletion, it counts as a new session and
-   * gets a new creation time.
+   * How long a record is remembered after its last creation or deletion. If the record is created
+   * again after this time, it counts as a new session and gets a new creation time.
    */
   static final Duration EXPIRY = Duration.ofMinutes(10);
 

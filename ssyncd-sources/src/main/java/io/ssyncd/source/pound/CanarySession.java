@@ -17,8 +17,8 @@ import java.util.Optional;
  */
 final class CanarySession {
   /**
-   * The key prefix starts with a control character, which cannot occur in a real header, cookie or
-   * URL.
+   * The prefix of every dummy session's key. It starts with a control character, which cannot occur
+   * in a real header, cookie or URL.
    */
   private static final Bytes PREFIX =
       Bytes.of("\u0001ssyncd-canary-".getBytes(StandardCharsets.US_ASCII));

@@ -91,10 +91,10 @@ final class DumpEndDetector {
    * Creates a detector for a session dump that is about to be requested from Pound.
    *
    * @param generation the dump's sequence number
-   * @param canary the key of the dummy session that ssyncd writes just before the request, to test
-   *     that Pound sends events; null if there is none
-   * @param quietNanos how long no data must arrive before the dump counts as complete; used only if
-   *     the kernel cannot tell whether Pound has read the request
+   * @param canary the key of the dummy session that tests whether Pound sends events, or null if
+   *     ssyncd writes no such session before this dump
+   * @param quietNanos the idle time that ends the dump if the kernel cannot tell whether Pound has
+   *     read the request
    */
   DumpEndDetector(long generation, @Nullable HttpKey canary, long quietNanos, long nowNanos) {
     this.generation = generation;
@@ -133,7 +133,8 @@ final class DumpEndDetector {
   }
 
   /**
-   * Advances the detection after the frames of a read have been processed, or after a poll timeout.
+   * Checks whether Pound's session dump has ended, and sends the end marker when it is due. Call
+   * this after processing the frames of each socket read, and after each poll timeout.
    *
    * @param bytesRead the number of bytes read, or 0
    * @return the dump if it is now complete, otherwise null
@@ -179,9 +180,8 @@ final class DumpEndDetector {
 
   private void startDrainingOncePoundHasReadEndMarker(DumpSocket socket) {
     OptionalInt unsent = socket.sendQueueBytes();
-    // An empty send queue means that Pound has read the marker, or that Pound has died and the
-    // kernel discarded the queue. To rule out the latter, check for a hang-up after reading the
-    // queue size.
+    // An empty send queue normally means that Pound has read the end marker. The kernel also
+    // empties the queue if Pound dies, so check afterwards that the connection is still open.
     if (unsent.isEmpty() || unsent.getAsInt() != 0 || socket.isPeerClosed()) {
       return;
     }

@@ -184,10 +184,10 @@ public record FarmConfig(
 
   /**
    * Returns why a session must not be written to a Pound with this configuration, or empty if it
-   * may be written. Such a write could crash Pound's worker or send a client to the wrong backend.
+   * may be written. Writing an unsuitable session could crash Pound's worker or send a client to
+   * the wrong backend.
    *
    * @param nowMs wall-clock milliseconds since 1970
-   * @return empty if the session may be written
    */
   public Optional<Reason> refusal(HttpSession session, long nowMs) {
     Optional<Reason> misplaced = explainWhySessionDoesNotFitConfig(session);

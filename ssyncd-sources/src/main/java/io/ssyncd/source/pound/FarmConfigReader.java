@@ -313,8 +313,8 @@ final class FarmConfigReader {
   }
 
   /**
-   * Skips an irrelevant directive. Fails on a structural directive, which indicates a missing or
-   * misplaced End.
+   * Skips a pound.cfg directive that does not affect sessions. Fails on a block directive such as
+   * {@code Service}, which at this position indicates a missing or misplaced {@code End}.
    */
   private void skipDirective(PoundConfigLine line, @Nullable PoundConfigLine block)
       throws FarmConfigException {

@@ -41,8 +41,8 @@ public final class MaintenanceLink {
   private record AppliedOverrides(@Nullable PeerProcess process, Bytes encodedOverrides) {}
 
   /**
-   * Creates an instance that replicates which of a farm's services and backends operators have
-   * disabled or enabled. Loads the last saved list of these changes, if there is one.
+   * Creates a replicator for the list of services and backends that operators have disabled or
+   * enabled in a farm. Loads the saved list, if there is one.
    *
    * @param stateDirectory a private directory in which the list is saved
    */

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * is not deleted from the cluster just because a dump lacks it.
  *
  * <p>The socket reader thread adds sessions, and any thread may read. The lock is held for one
- * session at a time. Sessions beyond {@link #bound()} are counted and ignored.
+ * session at a time. Once this copy is full, further sessions are counted but not stored.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
@@ -260,8 +260,9 @@ public final class Mirror {
   }
 
   /**
-   * Removes one session if Pound has not reported it since the given dump. The condition is checked
-   * again under the lock, because the reader thread may have updated the session meanwhile.
+   * Removes one session if Pound has not reported it since the given dump. The check is repeated
+   * under the lock, because the socket reader thread may have updated the session since the caller
+   * checked it.
    */
   private synchronized void removeIfNotReportedSinceDump(
       long dumpSequenceNumber, HttpKey key, List<Mirrored> removedSessions) {

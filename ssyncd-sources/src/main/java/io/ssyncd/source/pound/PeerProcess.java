@@ -31,8 +31,8 @@ public record PeerProcess(long pid, long startTicks) {
   private static final long FIRST_WORKER_TICKS = 3 * TICKS_PER_SECOND;
 
   /**
-   * Limits the search through parent processes. Normally only a worker and its monitor process are
-   * found.
+   * The maximum number of ancestors to examine when searching for Pound's monitor process. The
+   * monitor is normally the worker's direct parent.
    */
   private static final int MAX_ANCESTORS = 8;
 

@@ -51,9 +51,9 @@ public final class PoundConnection {
   private volatile @Nullable Dump lastDump;
 
   /**
-   * Counts ssyncd's writes of sessions to Pound. Pound sends no session events while it processes a
-   * write. If this count has changed since the last dump request, ssyncd may therefore have missed
-   * events.
+   * The number of times that ssyncd has written sessions to Pound. Pound sends no session events
+   * while it processes a write, so ssyncd may have missed events if this number has grown since the
+   * last dump request.
    */
   private final AtomicLong sends = new AtomicLong();
 

@@ -15,9 +15,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class PoundDeletionPolicy {
   /**
-   * The tolerance for deciding whether a clock step made a session expire. It is one second,
-   * because Pound's timestamps and the wall clock's offset from cluster time are rounded to whole
-   * seconds.
+   * The rounding error to allow when checking whether a session expired because the clock jumped
+   * forward. Two inputs are rounded to whole seconds: Pound's timestamps, and the offset between
+   * this host's clock and the cluster's clock.
    */
   private static final long ROUNDING_MS = 1_000;
 

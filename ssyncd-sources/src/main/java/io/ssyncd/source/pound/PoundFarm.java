@@ -329,9 +329,9 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns whether a replicated session's key is up to date. A key is outdated if it identifies
-   * its service by the position in pound.cfg, or by an ID other than the one that ssyncd now
-   * derives from the service's definition. An ID that matches no service counts as up to date.
+   * Returns whether a replicated session's key uses its service's current stable ID, which ssyncd
+   * derives from the service's definition. Returns false if the key uses a position in pound.cfg
+   * instead. Returns true if the key's ID matches no service.
    */
   boolean hasCurrentStableServiceId(HttpKey key) {
     if (!key.isLabelled()) {
@@ -370,8 +370,8 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns display fields that describe the session's service, or no fields if the farm has no
-   * matching service.
+   * Describes the session's service for display to an operator. The result is empty if the farm has
+   * no matching service.
    */
   public Fields shown(HttpKey key) {
     HttpKey positions = positions(key);
@@ -388,8 +388,8 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns display fields that describe the session's backend, or no fields if the farm has no
-   * matching backend.
+   * Describes the session's backend for display to an operator. The result is empty if the farm has
+   * no matching backend.
    */
   public Fields shown(HttpSession session) {
     HttpSession placed = place(session).session();

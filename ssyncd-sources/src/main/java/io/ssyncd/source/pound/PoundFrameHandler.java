@@ -169,8 +169,8 @@ final class PoundFrameHandler {
   }
 
   /**
-   * Tells the {@link PoundVerificationDumpSchedule}, which times the next session dump, whether a
-   * session that Pound deleted had reached its TTL. A session of which ssyncd has no copy counts as
+   * Records whether a session that Pound deleted had expired. {@link PoundVerificationDumpSchedule}
+   * uses this fact to time the next session dump. If both arguments are null, the session counts as
    * expired, because ssyncd discards its copies of expired sessions.
    *
    * @param reportedByPound the session as Pound last reported it, or null

@@ -25,8 +25,8 @@ final class PoundFrameSender {
   private volatile long progressNanos = System.nanoTime();
 
   /**
-   * When the last ping was sent. This value equals {@link #progressNanos} as long as nothing else
-   * has been sent since. Guarded by {@link #sendLock}.
+   * When the last ping was sent. If this equals the time of the last send ({@link #progressNanos}),
+   * then the ping was the last frame sent. Guarded by {@link #sendLock}.
    */
   private long pingNanos = progressNanos - 1;
 
@@ -160,8 +160,8 @@ final class PoundFrameSender {
     sendLock.lockInterruptibly();
     try {
       OptionalInt unsent = open ? queue.sendQueueBytes() : OptionalInt.empty();
-      // The send queue is also empty if Pound has exited without reading it. To rule that out,
-      // check for a hang-up after reading the queue size.
+      // The kernel also empties the send queue when Pound exits, which would look as if Pound had
+      // read everything. Check that the connection is still open after reading the queue size.
       if (!open || (queue.awaitReadable(0) & SocketQueue.HUNG_UP) != 0) {
         throw new IOException(config.socket() + ": the connection to Pound was closed");
       }

@@ -371,9 +371,9 @@ public final class PoundLink implements AutoCloseable {
             process.pid(),
             consecutiveFailures == 1 ? "Reconnecting." : "Restart Pound's worker process.");
       }
-      // After the first failed check, return false to force a reconnect. That restores the events
-      // if Pound stopped them because another program connected. After further failures, stay
-      // connected.
+      // The first time that Pound sends no events, return false to force a reconnect. If another
+      // program's connection took over the events, reconnecting gets them back. After further
+      // failures, stay connected.
       return consecutiveFailures > 1;
     }
     if (dump.proves()) {

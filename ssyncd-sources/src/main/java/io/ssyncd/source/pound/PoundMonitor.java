@@ -111,8 +111,8 @@ public final class PoundMonitor {
   }
 
   /**
-   * Reports a lost connection without waiting for {@link #checkReadiness}. Never blocks, and may be
-   * called from any thread.
+   * Returns "connecting" if there is no connection to Pound, and "ready" otherwise. Unlike {@link
+   * #checkReadiness}, this method checks nothing else. It never blocks, and any thread may call it.
    */
   public Readiness readinessBasedOnConnectionState() {
     return link.currentConnection() == null ? CONNECTING : Readiness.READY;

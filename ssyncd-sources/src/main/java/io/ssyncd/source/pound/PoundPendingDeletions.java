@@ -100,8 +100,8 @@ final class PoundPendingDeletions {
   }
 
   /**
-   * Increments {@link #discardedDeletionCount()} for a session deletion that the caller decided not
-   * to replicate, and that was therefore never pending.
+   * Counts a session deletion that the caller discarded without adding it to this collection; see
+   * {@link #discardedDeletionCount()}.
    */
   void countDiscardedDeletion() {
     discardedCount++;

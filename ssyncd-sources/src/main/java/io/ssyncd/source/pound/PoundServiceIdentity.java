@@ -33,12 +33,12 @@ record PoundServiceIdentity(
   }
 
   /**
-   * A string that identifies a service, and whose hash can serve as the service's stable ID
-   * (label).
+   * A string that identifies a service. Its hash can serve as the service's stable ID, an ID that
+   * survives reordering of pound.cfg.
    *
-   * @param unnamedServiceTakesPrecedence true if the string describes a named service by its
-   *     request matching rules, such as URL patterns. If an unnamed service has the same rules, the
-   *     stable ID refers to the unnamed service instead.
+   * @param unnamedServiceTakesPrecedence true if the service has a name, but the string contains
+   *     only its request matching rules. If an unnamed service has the same rules, the ID then
+   *     refers to that unnamed service.
    */
   record StableIdCandidate(String text, boolean unnamedServiceTakesPrecedence) {
     static StableIdCandidate ofNormalPrecedence(String text) {
@@ -47,8 +47,8 @@ record PoundServiceIdentity(
   }
 
   /**
-   * Returns the address, name and request rules combined. Only indistinguishable services have the
-   * same value.
+   * Returns the listener's address, the service's name and its request matching rules as one
+   * string. Two services have the same string only if all three are equal.
    */
   String combinedIdentityText() {
     return address + "|" + name + "|" + requests;

@@ -48,9 +48,9 @@ public final class PoundSource implements SessionSource {
   private @Nullable StandbySessionPublisher standby;
 
   /**
-   * The wall clock's offset from cluster time when a clock step last triggered a rewrite of all
-   * sessions to Pound, or empty if no rewrite is needed. Remembering the offset keeps the same step
-   * from triggering a second rewrite. Only the worker thread uses this field.
+   * Prevents one step of the wall clock from triggering two rewrites of all sessions to Pound.
+   * Holds the wall clock's offset from cluster time when the last rewrite was requested, or is
+   * empty if no rewrite is needed. Only the worker thread uses this field.
    */
   private OptionalLong rewriteRequestedAtError = OptionalLong.empty();
 
@@ -131,8 +131,8 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Chooses again whether the sessions that this standby publishes identify their service by a
-   * stable ID or by its position in pound.cfg. Runs on the worker thread, because the socket reader
+   * Updates how this standby identifies the service in the sessions that it publishes: by a stable
+   * ID, or by its position in pound.cfg. Runs on the worker thread, because the socket reader
    * thread must not query the cluster's state.
    */
   private void refreshStandbyKeyScheme() {
@@ -215,9 +215,9 @@ public final class PoundSource implements SessionSource {
    * pound.cfg. Positions are used if some member does not support stable IDs, or if the
    * configuration that Pound loaded is unknown.
    *
-   * <p>Positions are usually the same on all members. A member whose pound.cfg has a different
-   * order rejects the session, because the backend at that position does not have the session's
-   * address.
+   * <p>Positions work as long as pound.cfg has the same order on all members. If the order differs
+   * on a member, a session's position points to a backend with another address there, and that
+   * member rejects the session.
    */
   private PoundKeyScheme selectKeyScheme() {
     Intake to;
@@ -265,11 +265,11 @@ public final class PoundSource implements SessionSource {
    * Submits for replication each of Pound's sessions that is missing or older in the replicated
    * state. Deletes nothing.
    *
-   * <p>The sessions come from ssyncd's local copy of Pound's sessions. A session that Pound last
-   * reported before the given dump is skipped, because Pound may have deleted it. If the session
-   * still exists, it is replicated when Pound next reports it.
+   * <p>The sessions come from ssyncd's local copy of Pound's sessions.
    *
-   * @param minDumpSequenceNumber the sequence number of a session dump
+   * @param minDumpSequenceNumber the sequence number of a session dump. Sessions that Pound last
+   *     reported before that dump are skipped, because Pound may have deleted them. If they still
+   *     exist, they are replicated when Pound next reports them.
    */
   private void publishSessionsMissingOrOlderInCluster(
       PoundKeyScheme keyScheme, long minDumpSequenceNumber) {

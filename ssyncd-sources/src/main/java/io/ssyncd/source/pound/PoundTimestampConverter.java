@@ -34,8 +34,9 @@ public final class PoundTimestampConverter {
   private final NavigableSet<Long> pastOffsetsMs = new TreeSet<>();
 
   /**
-   * The lowest value of (wall clock minus cluster time) since ssyncd last rewrote all sessions to
-   * Pound. If the current difference is higher, the wall clock has stepped forward by the excess.
+   * The baseline for detecting forward steps of the wall clock. It is the lowest offset (wall clock
+   * minus cluster time) since ssyncd last rewrote all sessions to Pound. The size of a step is the
+   * current offset minus this value.
    */
   private long lowestOffsetMs;
 
@@ -88,18 +89,19 @@ public final class PoundTimestampConverter {
   }
 
   /**
-   * Returns whether the clock has stepped forward so far that Pound will expire sessions more than
-   * a quarter of their TTL early, unless they are rewritten. A smaller step does not justify
-   * rewriting a Pound that serves traffic.
+   * Returns whether all sessions must be written to Pound again, because the wall clock has stepped
+   * forward and Pound would expire them early. Only a step of more than a quarter of the farm's
+   * shortest TTL counts. A smaller step does not justify rewriting the sessions while Pound serves
+   * traffic.
    */
   public boolean needsSessionRewriteAfterClockStep() {
     return significantForwardClockJumpMs() > 0;
   }
 
   /**
-   * Returns a copy of the session that appears as old in cluster time as it does to Pound after a
-   * forward step of the wall clock. The copy's last-access time is moved back by the size of the
-   * step. Small steps are ignored; see {@link #needsSessionRewriteAfterClockStep}.
+   * Returns a copy of the session whose last-access time is moved back by the size of the wall
+   * clock's forward step. Such a step makes sessions look older to Pound, and the copy has the age
+   * that Pound sees. Small steps are ignored; see {@link #needsSessionRewriteAfterClockStep}.
    */
   public HttpSession subtractClockJumpFromLastAccess(HttpSession session) {
     return shiftLastAccess(session, -significantForwardClockJumpMs());

@@ -6,9 +6,9 @@ import jnr.posix.POSIXFactory;
 import jnr.posix.Passwd;
 
 /**
- * Decides which users may run the process behind a Pound socket, because any user can create such a
- * socket in {@code /tmp}. Root and the configured user are allowed. If no user is configured, the
- * daemon's own user and the user in pound.cfg are allowed.
+ * Checks that the process behind a Pound socket runs as a trusted user. The check is needed because
+ * any user can create such a socket in {@code /tmp}. Root and the configured user are trusted. If
+ * no user is configured, the daemon's own user and the user in pound.cfg take that user's place.
  */
 final class PoundUserCheck {
   private static final POSIX POSIX = POSIXFactory.getPOSIX();

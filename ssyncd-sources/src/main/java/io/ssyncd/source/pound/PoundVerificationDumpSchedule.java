@@ -12,16 +12,16 @@ import org.jspecify.annotations.Nullable;
  */
 final class PoundVerificationDumpSchedule {
   /**
-   * The largest number of sessions in Pound for which a standby routinely requests a dump to verify
-   * its writes. A failover must wait for a running dump, and should be delayed by at most one
-   * second. A dump of this size takes much less.
+   * If Pound holds more sessions than this, a standby does not routinely request a dump to verify
+   * its writes. A failover must wait for a running dump, and this limit keeps that wait well below
+   * one second.
    */
   private static final int MAX_SESSIONS_FOR_READ_BACK = 20_000;
 
   /**
-   * The approximate limit on (sessions in Pound) / (sessions written since the last dump). A
-   * standby routinely requests a dump to verify its writes only within this limit, where the dump
-   * costs Pound far less time than the writes did.
+   * A standby routinely verifies its writes with a dump only if Pound holds at most about this many
+   * sessions for each session written since the last dump. The dump then costs Pound far less time
+   * than the writes did.
    */
   private static final int MAX_TOTAL_TO_SENT_RATIO = 4;
 

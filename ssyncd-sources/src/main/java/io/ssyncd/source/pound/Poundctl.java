@@ -54,8 +54,8 @@ public final class Poundctl {
   /**
    * Creates a client that runs poundctl against one Pound.
    *
-   * @param maxSessions the number of sessions from which the size limit for poundctl's output is
-   *     computed; a listing that exceeds the size limit fails
+   * @param maxSessions the largest expected number of sessions. It determines the size limit for
+   *     poundctl's output; a longer listing fails.
    */
   public Poundctl(PoundctlTool tool, int maxSessions) {
     this.tool = tool;

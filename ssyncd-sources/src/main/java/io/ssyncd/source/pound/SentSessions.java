@@ -8,9 +8,10 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The sessions that were written to Pound since its last session dump. Pound sends no events for
- * them, so the {@link Mirror} lacks them. A large farm is rarely dumped, so this set may contain
- * all of its sessions. Thread-safe. Programs outside ssyncd should not use this class.
+ * The sessions that ssyncd wrote to Pound since Pound's last session dump. Pound sends no events
+ * for them, so they are missing from ssyncd's copy of the sessions that Pound reported ({@link
+ * Mirror}). A large farm is rarely dumped, so this set may contain all of its sessions.
+ * Thread-safe. Programs outside ssyncd should not use this class.
  */
 public final class SentSessions {
   private static final int MIN_ADDED_PER_PRUNING = 10_000;

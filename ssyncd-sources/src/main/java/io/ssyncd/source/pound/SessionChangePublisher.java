@@ -103,9 +103,8 @@ final class SessionChangePublisher {
    * all of Pound's sessions with the replicated state.
    *
    * @param newKeyScheme converts Pound's session keys to the keys of replicated sessions
-   * @return a token with which the caller can later check that {@link
-   *     #setIngestQueueAndResetPublishing} has not been called; null if replication is stopped, the
-   *     ingest queue is full or Pound was restarted
+   * @return an ID to pass to {@link #isStillPublishingWithRunId} later; null if replication is
+   *     stopped, the ingest queue is full or Pound was restarted
    */
   @Nullable Long startPublishingAndReturnRunId(PoundKeyScheme newKeyScheme) {
     if (state != State.WAITING && state != State.REPORTING) {
@@ -125,10 +124,10 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Returns whether publishing is active and has not been restarted since the given run began.
+   * Returns whether publishing is active and has not been reset since the caller started it. Each
+   * call of {@link #setIngestQueueAndResetPublishing} resets it.
    *
-   * @param expectedRunId the run ID that {@link #startPublishingAndReturnRunId} returned; each
-   *     {@link #setIngestQueueAndResetPublishing} invalidates earlier IDs
+   * @param expectedRunId the ID that {@link #startPublishingAndReturnRunId} returned to the caller
    */
   boolean isStillPublishingWithRunId(long expectedRunId) {
     return runId == expectedRunId && state == State.REPORTING;
@@ -257,8 +256,8 @@ final class SessionChangePublisher {
     }
     long interval = config.thinning().intervalMs(link.farm().ttlMs(now.key()));
     // Throttle updates: publish only if the last-access time has advanced by at least the interval.
-    // Outside a dump, also publish if the time has moved back by at least the interval, because the
-    // replicated time may have come from a clock that was ahead.
+    // For a live event, also publish if that time has moved back by at least the interval, because
+    // the replicated time may have come from a clock that was ahead.
     return moved >= interval || !duringSessionDump && moved <= -interval;
   }
 

@@ -1,19 +1,21 @@
 package io.ssyncd.source.pound;
 
 /**
- * Counters for the replication of one farm's Pound sessions since this process started. Some
- * session deletions are delayed before they are replicated, so that they can still be cancelled.
+ * Counters for the replication of one farm's Pound sessions since this process started.
  *
- * @param told the number of session changes that were accepted into the replication (ingest) queue
- * @param thinned the number of last-access updates that throttling suppressed
+ * <p>The {@code held...} values describe session deletions that ssyncd delays before replicating
+ * them, so that it can still cancel them.
+ *
+ * @param told changes that the ingest queue accepted for replication
+ * @param thinned last-access updates that throttling suppressed
  * @param overflows how often the ingest queue was full
- * @param expired the number of deletions proposed for expired sessions that no Pound deleted
- * @param held the current number of delayed or uncommitted deletions
- * @param heldBound the limit on the number of delayed deletions
- * @param heldOverflows the number of deletions that exceeded that limit
- * @param heldReturned the number of delayed deletions cancelled because the session reappeared
- * @param heldMassDropped the number of delayed deletions cancelled because the service lost all
- *     sessions or the clock stepped forward
+ * @param expired deletions proposed for expired sessions that no Pound deleted
+ * @param held deletions that are currently delayed or uncommitted
+ * @param heldBound the maximum number of delayed deletions
+ * @param heldOverflows deletions that exceeded that maximum
+ * @param heldReturned deletions cancelled because the session reappeared
+ * @param heldMassDropped deletions cancelled because the service lost all sessions or the clock
+ *     stepped forward
  */
 public record SourceCounters(
     long told,

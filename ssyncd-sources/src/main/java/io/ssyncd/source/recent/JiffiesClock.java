@@ -15,14 +15,14 @@ import org.slf4j.LoggerFactory;
 /**
  * Converts between the kernel's tick counter (jiffies) and this host's clocks. Thread-safe.
  *
- * <p>Jiffies advance at the same rate as CLOCK_MONOTONIC, so this class measures the offset between
- * the two once and then only verifies and refines it. To measure the offset, it reads the counter
- * many times and keeps the reading that is closest to the start of a tick. The result is accurate
- * to 0.2 ms. Deriving the offset from a kernel constant or the boot time instead gave errors of
- * 252, 144 and -4 ms.
+ * <p>Jiffies advance at the same rate as CLOCK_MONOTONIC, so a conversion needs only the offset
+ * between the two. Calibration measures that offset to within 0.2 ms: it reads the counter many
+ * times and keeps the reading that is closest to the start of a tick. Later readings verify and
+ * refine the offset. Computing the offset from a kernel constant or the boot time was up to 252 ms
+ * off.
  *
- * <p>A call takes up to 0.2 ms. Calibration takes 20 to 350 ms, and happens on the first call and a
- * minute after a clock jump.
+ * <p>Calibration takes 20 to 350 ms. It runs on the first call, and again one minute after a clock
+ * jump. Other calls take up to 0.2 ms.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
@@ -295,9 +295,9 @@ public final class JiffiesClock {
     }
 
     /**
-     * Estimates the {@link System#nanoTime()} at which the jiffies counter reached {@code
-     * baseJiffies}, its value at the start of the calibration. The estimate can be too late but
-     * never too early.
+     * Estimates the {@link System#nanoTime()} at which the first tick of the calibration ({@code
+     * baseJiffies}) began. The estimate can be too late but never too early, because a reading is
+     * always taken after its tick has begun.
      */
     private long estimateNanoTimeOfFirstCalibrationTick(JiffiesReader.Reading reading) {
       return reading.sampledAtNanos() - width.since(reading.jiffies(), baseJiffies) * tick;

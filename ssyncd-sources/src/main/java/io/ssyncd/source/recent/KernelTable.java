@@ -12,8 +12,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Caches the rows of one xt_recent table as they were last read or written. A row that matches the
- * cache is not a change, so entries that ssyncd writes are not ingested again.
+ * Caches the rows of one xt_recent table as ssyncd last read or wrote them. Only rows that differ
+ * from the cache count as changes. This keeps ssyncd's own writes from being replicated again.
  *
  * <p>All methods except {@link #name} and {@link #lock} require the lock. A writer holds the lock
  * from its first read of the table until it has verified the write. The poller skips a locked
@@ -36,8 +36,8 @@ public final class KernelTable {
   private TableFiles.@Nullable Sight handle;
 
   /**
-   * Checks that this member is still in the Raft term in which it last wrote the kernel table as
-   * leader. Null if this member has never written the table as leader.
+   * A leadership check that is saved when this member writes the kernel table as leader. The check
+   * passes only during that Raft term. Null if this member has never written the table as leader.
    */
   private WriteOrder.@Nullable Fence leaderFence;
 
@@ -87,8 +87,8 @@ public final class KernelTable {
   /**
    * Clears the row cache after the kernel has destroyed the xt_recent table.
    *
-   * @return the addresses of the rows that had already disappeared from the table before its
-   *     destruction
+   * @return the addresses of the cached rows that a scan had already found missing before the table
+   *     was destroyed
    */
   List<RecentAddress> clearCacheAndReturnAlreadyMissingAddresses() {
     List<RecentAddress> before = new ArrayList<>();
@@ -172,12 +172,12 @@ public final class KernelTable {
   }
 
   /**
-   * Returns the restored entries whose kernel rows look newer than they are, because the kernel
-   * recorded the time of the restore as the last packet time. Such rows would expire too late.
-   * Entries whose rows a packet has since refreshed are omitted.
+   * Returns the entries that ssyncd restored to the kernel and that no client packet has refreshed
+   * since. Includes only entries whose row carries the time of the restore instead of the original
+   * timestamp. The kernel would expire those rows too late.
    *
-   * @param untilMs a wall-clock time in milliseconds; entries whose client was last seen after this
-   *     time are omitted
+   * @param untilMs only entries whose client was last seen at or before this wall-clock time are
+   *     returned
    */
   public List<RecentEntry> stampedUntil(long untilMs, JiffiesWidth width) {
     List<RecentEntry> entries = new ArrayList<>();
@@ -204,11 +204,12 @@ public final class KernelTable {
   }
 
   /**
-   * Stops ssyncd from deleting this address's row when the replicated entry that it was restored
-   * from expires. Called when a client packet has refreshed the row, or the row is gone.
+   * Cancels ssyncd's own expiry of this address's row. Called when a client packet has refreshed
+   * the row, or the row is gone.
    *
-   * <p>ssyncd otherwise deletes such a row itself, because the row carries the time of the restore
-   * and would expire too late in the kernel.
+   * <p>A restored row carries the time of the restore, so the kernel would expire it too late.
+   * Until this method is called, ssyncd therefore deletes the row itself when the replicated entry
+   * expires.
    */
   public void settled(RecentAddress address) {
     CachedRecentRow known = rows.get(address);
@@ -239,8 +240,8 @@ public final class KernelTable {
   }
 
   /**
-   * Returns whether this daemon process wrote the row, and the row has no timestamp later than that
-   * write.
+   * Returns whether this daemon process wrote the row and no client packet has added a later
+   * timestamp to it.
    */
   public boolean isOwn(RecentRow row, JiffiesWidth width) {
     CachedRecentRow known = rows.get(row.address());

@@ -11,9 +11,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Warns if new clients appear in the xt_recent tables although conntrack never reports a flow. The
- * kernel sends no events for dropped packets, if no rule uses conntrack, or if events are disabled.
- * The check needs client traffic to detect anything. Not thread-safe.
+ * Warns if new clients appear in the xt_recent tables although conntrack never reports a flow. That
+ * happens in these cases:
+ *
+ * <ul>
+ *   <li>The clients' packets are dropped.
+ *   <li>No firewall rule uses conntrack.
+ *   <li>Conntrack events are disabled.
+ * </ul>
+ *
+ * <p>The check needs client traffic to detect anything. Not thread-safe.
  */
 final class MissingConntrackEventsCheck {
   /**

@@ -4,13 +4,14 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Operator-supplied settings for xt_recent tables, needed because ssyncd cannot query their
- * iptables rules. They matter on kernels that cannot restore an entry's timestamps.
+ * Describes the iptables rules that use some xt_recent tables. The operator supplies these
+ * settings, because ssyncd cannot query the rules. They matter on an unpatched kernel, which cannot
+ * restore an entry's original timestamps.
  *
  * @param tables a glob of table names
  * @param persistence the lifetime of an entry, which is the {@code --seconds} value of the rules;
  *     empty if unknown
- * @param hits how many hits are written per entry on an unpatched kernel
+ * @param hits how many packet timestamps (hits) ssyncd writes per entry on an unpatched kernel
  */
 public record TablePolicy(String tables, Optional<Duration> persistence, Hits hits) {
   /**

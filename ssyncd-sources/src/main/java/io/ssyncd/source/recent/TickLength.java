@@ -24,10 +24,9 @@ final class TickLength {
   private static final double WRAP_SECONDS = 300;
 
   /**
-   * No tick length is estimated while the uptime is within this many seconds of {@link
-   * #WRAP_SECONDS}. The estimate divides by the difference between the uptime and {@link
-   * #WRAP_SECONDS}. That difference can be off by 0.25 s, so a small difference would give an
-   * inaccurate result.
+   * The uptime must differ from {@link #WRAP_SECONDS} by at least this many seconds for the tick
+   * length to be estimated. The estimate divides by that difference, which can be off by 0.25 s, so
+   * a small difference would make it inaccurate.
    */
   private static final double NEAR_WRAP_SECONDS = 30;
 

@@ -11,12 +11,14 @@ import org.slf4j.LoggerFactory;
 /**
  * The version and parameters of the loaded xt_recent kernel module.
  *
- * @param version the module's version; empty for the stock module, which has none
- * @param sourceVersion identifies the module's build; empty if the kernel does not provide it
+ * <p>The kernel keeps at least {@code ip_pkt_list_tot} timestamps per entry, rounded up to a power
+ * of two. If that module parameter is not set, the kernel uses the largest {@code --hitcount} of
+ * the table's rules, or 32 if no rule has one.
+ *
+ * @param version the module's version; empty for the stock module
+ * @param sourceVersion identifies the module's build; empty if unknown
  * @param entriesPerTable the capacity of a table; further entries silently evict the oldest
- * @param stampsPerEntry the module parameter {@code ip_pkt_list_tot}: the minimum number of
- *     timestamps per entry, which the kernel rounds up to a power of two. If empty, the kernel uses
- *     the largest {@code --hitcount} of the table's rules, or 32 if no rule has one.
+ * @param stampsPerEntry the value of {@code ip_pkt_list_tot}; empty if it is not set
  */
 public record XtRecentModule(
     String version, String sourceVersion, OptionalInt entriesPerTable, OptionalInt stampsPerEntry) {

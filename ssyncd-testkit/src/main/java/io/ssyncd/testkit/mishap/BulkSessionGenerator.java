@@ -44,7 +44,7 @@ final class BulkSessionGenerator {
 
   /**
    * Creates sessions by sending requests with new cookies, at most {@code perSecond} per second.
-   * Returns after {@code count} requests or when the time limit expires.
+   * Returns after {@code maxRequests} requests or when the time limit expires.
    */
   static RequestCounts generateSessions(
       NetworkNamespace clientHost, int maxRequests, int perSecond, Duration timeLimit)

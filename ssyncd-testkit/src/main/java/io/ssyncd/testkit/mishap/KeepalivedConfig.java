@@ -22,12 +22,13 @@ final class KeepalivedConfig {
   private KeepalivedConfig() {}
 
   /**
-   * Installs the example's check scripts and returns the text of keepalived.conf.
+   * Installs the check scripts of the example keepalived.conf, and returns that configuration
+   * adapted to one balancer.
    *
-   * @param balancerNumber the balancer's number, from 1; lb1 has the highest priority
-   * @param balancerDirectory the balancer's directory; {@code run} and {@code keepalived} in it
-   *     replace /run/ssyncd and /etc/keepalived
-   * @param daemonProcessName the process name that replaces {@code ssyncd}
+   * @param balancerNumber starts at 1; balancer 1 has the highest VRRP priority
+   * @param balancerDirectory its subdirectory {@code run} replaces /run/ssyncd, and its
+   *     subdirectory {@code keepalived} replaces /etc/keepalived
+   * @param daemonProcessName the process name that keepalived tracks instead of {@code ssyncd}
    */
   static String installScriptsAndBuildConfig(
       Distribution distribution,

@@ -18,11 +18,11 @@ record Mishap(String name, boolean lastsUntilUndone, FaultAction apply, FaultAct
   }
 
   /**
-   * The balancer on which a fault is injected, with its context.
+   * The balancer on which a fault is injected, and the objects that the fault's actions need.
    *
-   * @param peer the other end of a fault between two members: the leader, or the first standby if
-   *     {@code balancer} is the leader
-   * @param reportNoteConsumer receives remarks for the report, such as a refused command
+   * @param peer the second balancer, for a fault that involves two. It is the leader, or the first
+   *     standby if {@code balancer} is the leader.
+   * @param reportNoteConsumer receives remarks for the test report, such as a refused command
    */
   record Target(
       MishapTestbed testbed,

@@ -109,9 +109,9 @@ final class MishapTestbed implements AutoCloseable {
     }
     NetworkNamespace clients = hosts.get(BALANCERS);
     clients.run("ip", "route", "add", "local", MishapFarms.CLIENT_NETWORK, "dev", "lo");
-    // The balancers use the clients' host as their router to the simulated clients. Set
-    // arp_announce = 2, so that this host's ARP requests carry its interface address rather than a
-    // simulated client's address.
+    // All simulated client addresses are local to the clients' host, and the balancers route to
+    // them through that host. Set arp_announce = 2, so that the host's ARP requests carry its
+    // interface address rather than a simulated client's address.
     clients.run("sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/arp_announce");
     for (String backend : MishapFarms.BACKENDS) {
       hosts.get(BALANCERS + 1).run("ip", "address", "add", backend + "/24", "dev", "eth0");

@@ -29,8 +29,9 @@ record Scenario(List<Step> steps) {
   }
 
   /**
-   * Generates random scenarios of one or two faults each. The first faults of the scenarios cycle
-   * through the shuffled fault catalogue, so every fault is covered before one repeats.
+   * Generates random scenarios of one or two faults each. Each scenario takes its first fault from
+   * a shuffled copy of the fault catalogue. Every fault is therefore used as a first fault before
+   * any is used twice.
    */
   static List<Scenario> generateRandomScenarios(Random random, int rounds) {
     List<Scenario> scenarios = new ArrayList<>();

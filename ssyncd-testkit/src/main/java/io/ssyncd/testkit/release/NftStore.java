@@ -79,8 +79,8 @@ final class NftStore implements RecordStore {
   }
 
   /**
-   * Formats a map element as text. The key's address and the packet mark are normalised, because
-   * nft and ssyncd format them differently.
+   * Formats an nftables map element as text. Normalises the IP address in the key and the packet
+   * mark, because nft and ssyncd print them differently.
    */
   private static String formatElement(String map, String key, String packetMark) {
     String[] fields = key.split(" \\. ", -1);

@@ -120,9 +120,9 @@ public final class ReleaseTestbed implements AutoCloseable {
             // Use a long election timeout to prevent spurious elections on a busy machine. The
             // tests transfer leadership explicitly, so they need no fast failover.
             .electionTimeout(Duration.ofSeconds(5))
-            // A new leader writes the replicated records to its Pound and kernel before it
-            // replicates local changes, but only waits until this deadline. Allow 60 s, so that the
-            // writes always finish first.
+            // A new leader first writes the replicated records to its Pound and kernel, and then
+            // starts to replicate local changes. It waits for those writes only until
+            // promotion.deadline. Allow 60 s, so that the writes always finish in time.
             .addConfigLine("promotion.deadline = 60 s")
             .addConfigLine("cluster.durability = fsync")
             .addFarm(FARM, "2x%1$d,3x%1$d".formatted(RECORD_LIFETIME.toSeconds()));

@@ -25,8 +25,8 @@ public final class ConfiguredRecordKinds {
   }
 
   /**
-   * Returns the factory that creates the readers and writers of local records for a record kind, or
-   * null if the kind is not configured.
+   * Returns the factory whose objects read and write this kind of record in the local Pound or
+   * kernel. Returns null if the kind is not configured.
    */
   public @Nullable EndpointFactory endpointFactoryFor(Kind kind) {
     return all.get(kind);

@@ -61,8 +61,8 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
   }
 
   /**
-   * Returns the opaque alias that reports show in place of a session key. A key may identify its
-   * Pound service by name or by position in pound.cfg; both forms get the same alias.
+   * Returns the opaque alias that reports show in place of a session key. The alias is the same
+   * whether the key refers to its Pound service by name or by position in pound.cfg.
    */
   public String keyAlias(SessionKey key) {
     return KeyName.of(localView.here(key).orElse(key));

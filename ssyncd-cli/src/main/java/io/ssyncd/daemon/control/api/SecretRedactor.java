@@ -155,9 +155,9 @@ public final class SecretRedactor {
    * @param searchTextEqualsKey whether the search text equals the session key
    */
   public boolean checkMatchAndNoteSkippedSecretKey(SessionKey key, boolean searchTextEqualsKey) {
-    // If the client may not see this key, set "skipped", which makes the response say that secret
-    // keys were not searched. Do so even if the key does not match the search text. Otherwise that
-    // notice would reveal that the client had guessed a secret key correctly.
+    // Set "skipped" for any key that the client may not see, whether or not the key matches. The
+    // flag adds a "secret keys were skipped" notice to the response. If only matching keys set the
+    // flag, the notice would confirm a correct guess.
     if ((searchTextEqualsKey || !skipped) && isSecretKeyThatClientMayNotSee(key)) {
       skipped = true;
       return false;

@@ -61,11 +61,13 @@ final class ChangeStream implements TableListener {
   /**
    * Creates a change stream for one client.
    *
+   * <p>A deletion is not sent if the session still exists under another key. For example, a key
+   * that refers to its Pound service by position in pound.cfg may be replaced by one that uses the
+   * service's name.
+   *
    * @param filter selects the changes to send
    * @param redactor hides secret session keys
-   * @param existsUnderOtherKey tests whether a deleted session was only moved to a new key, in
-   *     which case the deletion is not sent. This happens, for example, when the old key identified
-   *     the Pound service by its position in pound.cfg and the new key identifies it by name.
+   * @param existsUnderOtherKey tests whether a deleted session still exists under another key
    */
   ChangeStream(
       ChangeFilter filter, SecretRedactor redactor, Predicate<SessionKey> existsUnderOtherKey) {

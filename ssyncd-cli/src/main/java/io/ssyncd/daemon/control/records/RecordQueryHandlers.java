@@ -78,8 +78,10 @@ public final class RecordQueryHandlers {
   }
 
   /**
-   * Returns one session count for each Pound service, in the order that the {@code show} command
-   * uses.
+   * Returns the session count of each Pound service, in the order of {@code ssyncdctl show}.
+   *
+   * @param sessionCountsBySampleSession the size of each group of sessions, keyed by one session of
+   *     the group
    */
   static List<ObjectNode> countsByService(
       Map<SessionRecord, Integer> sessionCountsBySampleSession, RecordJsonConverter converter) {

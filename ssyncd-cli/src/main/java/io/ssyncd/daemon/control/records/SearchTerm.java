@@ -36,8 +36,8 @@ final class SearchTerm {
   private final @Nullable String name;
 
   /**
-   * True if the search text is a {@code hidden-...} alias, which is never compared with actual
-   * session keys.
+   * True if the search text is the {@code hidden-...} alias of a secret session key. Such a text is
+   * compared only with aliases, never with real keys.
    */
   private final boolean aliasOnly;
 

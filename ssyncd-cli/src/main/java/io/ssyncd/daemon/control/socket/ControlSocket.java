@@ -41,8 +41,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class ControlSocket implements AutoCloseable {
   /**
-   * The limit on concurrent connections. Clients above the limit are asked to retry; at twice the
-   * limit, new connections are closed at once.
+   * The limit on concurrent connections. A client above the limit gets an error that asks it to
+   * retry. At twice the limit, new connections are closed immediately.
    */
   public static final int MAX_CONNECTIONS = 32;
 
@@ -109,8 +109,10 @@ public final class ControlSocket implements AutoCloseable {
   }
 
   /**
-   * Opens a control socket in addition to the main one. Members of the given Unix group may connect
-   * to it, and get the access level {@code role}.
+   * Opens an additional control socket. Users in the given Unix group may connect to it with the
+   * access level {@code role}.
+   *
+   * @param control the path of the main control socket, from which this socket's path is derived
    */
   ControlSocket(
       ControlAccessRole role, Path control, String group, ControlRequestDispatcher requests)

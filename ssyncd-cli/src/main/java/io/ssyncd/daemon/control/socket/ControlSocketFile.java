@@ -40,14 +40,13 @@ final class ControlSocketFile {
   private ControlSocketFile() {}
 
   /**
-   * Creates the control socket and starts listening.
+   * Creates the control socket and starts listening. Replaces a stale socket and creates a missing
+   * directory. A directory created for the main socket (role {@code GROUP}) gets the same Unix
+   * group as the socket.
    *
    * @param role the access level that the socket grants
-   * @param path the socket path; a missing directory is created and a stale socket is replaced
    * @param mode the socket's permissions
-   * @param group the Unix group that owns the socket, or empty for the daemon's group. For the main
-   *     socket (role {@code GROUP}), this group also owns the socket's directory if this method
-   *     creates the directory.
+   * @param group the Unix group that owns the socket, or empty for the daemon's group
    * @throws IOException if the path is not a socket, or a running daemon uses the path
    */
   static ServerSocketChannel listen(

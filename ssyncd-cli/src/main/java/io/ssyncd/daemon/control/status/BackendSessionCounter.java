@@ -17,7 +17,7 @@ import java.util.function.Supplier;
 
 /**
  * Counts the sessions of each backend. The result is cached for at least one second, because
- * counting two million sessions takes much of a second. Thread-safe.
+ * counting two million sessions takes a large fraction of a second. Thread-safe.
  */
 final class BackendSessionCounter {
   /** The maximum number of backends reported. The backends with the most sessions are chosen. */

@@ -65,9 +65,8 @@ public final class StatusPageData {
           "keepalived");
 
   /**
-   * Limits how often the sessions per backend are recounted. After each count, the next count waits
-   * this many times as long as the count took. A factor of 100 limits the counting to about 1% of
-   * one CPU.
+   * The pause between two counts of the sessions per backend, as a multiple of the time that the
+   * last count took. A factor of 100 limits counting to about 1% of one CPU.
    */
   private static final int RECOUNT_PAUSE_FACTOR = 100;
 

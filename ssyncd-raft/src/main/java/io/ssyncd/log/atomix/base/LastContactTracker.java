@@ -52,9 +52,13 @@ public final class LastContactTracker {
   /**
    * Records the commit index that the leader of a term has reported.
    *
-   * @param leaderCommittedInOwnTerm whether that leader is known to have already committed an entry
-   *     in its own term. If true, even the first report of the term counts as commit progress, so a
-   *     reconnected member need not wait for another commit before it reports a quorum
+   * <p>The first report in a term normally does not count as a new commit, because the leader may
+   * have inherited that index from an earlier term. It does count if {@code
+   * leaderCommittedInOwnTerm} is true. A reconnected member can then report a quorum without
+   * waiting for another commit.
+   *
+   * @param leaderCommittedInOwnTerm whether the leader is known to have committed an entry in its
+   *     own term
    */
   public synchronized void recordLeaderCommitIndex(
       long leaderTerm, long index, boolean leaderCommittedInOwnTerm) {
@@ -79,8 +83,8 @@ public final class LastContactTracker {
 
   /**
    * Returns whether the leader of the given term committed an entry within the given time.
-   * Heartbeat responses alone do not prove such progress. An idle cluster still commits the
-   * keep-alive entries of the Raft client sessions.
+   * Heartbeats alone do not prove that a leader can commit. This check also works in an idle
+   * cluster, because Raft client sessions regularly commit keep-alive entries.
    */
   public synchronized boolean hasLeaderCommittedWithin(long leaderTerm, Duration window) {
     return hasCommittedInTerm

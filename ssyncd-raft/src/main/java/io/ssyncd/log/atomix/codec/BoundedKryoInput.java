@@ -25,8 +25,8 @@ final class BoundedKryoInput extends Input {
   private static final int MAX_NESTING_DEPTH = 32;
 
   /**
-   * The serializers whose encoding starts with a variable-length element count, as that of arrays
-   * does.
+   * The serializers that write an element count first, as a variable-length integer. Kryo encodes
+   * arrays the same way.
    */
   private static final Set<Class<?>> VARINT_LENGTH_SERIALIZERS =
       Set.of(CollectionSerializer.class, MapSerializer.class, ArraysAsListSerializer.class);

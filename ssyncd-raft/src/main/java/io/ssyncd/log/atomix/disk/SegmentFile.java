@@ -10,20 +10,25 @@ import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The result of scanning one log segment in the format of Atomix 3.1.12 (JournalSegmentDescriptor,
- * MappedJournalSegmentWriter). Atomix's own reader is avoided, because on corruption it either
- * throws without naming the file or silently ends the log.
+ * The result of scanning one log segment. Atomix's own reader is not used, because on corruption it
+ * either throws without naming the file or silently ends the log.
  *
- * <p>With sizes in bytes, the header is {@code version (4), id (8), first index (8), size (4),
- * entries (4), updated (8), locked (1), padding to 64}. An entry is {@code length (4), CRC-32 of
- * the payload (4), payload}, and a length of 0 marks the end.
+ * <p>A segment of Atomix 3.1.12 (see its JournalSegmentDescriptor and MappedJournalSegmentWriter)
+ * has these parts, with sizes in bytes:
+ *
+ * <ul>
+ *   <li>A header, padded to 64 bytes: version (4), segment ID (8), first index (8), size (4),
+ *       entries (4), update time (8) and locked flag (1).
+ *   <li>The entries, each with a length (4), the payload's CRC-32 (4) and the payload.
+ *   <li>A length of 0, which marks the end.
+ * </ul>
  *
  * @param path the segment file
  * @param firstIndex the index of the first entry, or of the next entry in an empty segment; 0 if
  *     the header is corrupt
  * @param lastIndex the index of the last valid entry, or {@code firstIndex - 1} if there is none
- * @param endOffset the offset of the byte after that entry
- * @param problem a description of the corruption at that offset, or null if there is none
+ * @param endOffset the file offset just after the last valid entry
+ * @param problem a description of the corruption at {@code endOffset}, or null if there is none
  */
 record SegmentFile(
     Path path, long firstIndex, long lastIndex, long endOffset, @Nullable String problem) {

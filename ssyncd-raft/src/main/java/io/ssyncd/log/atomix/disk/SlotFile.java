@@ -14,14 +14,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stores a small value that is replaced atomically and survives a power failure at any moment. The
- * file has two checksummed slots in separate disk blocks. They are written alternately, so a write
- * never touches the current value. The file size never changes, so a sync writes no metadata.
+ * Stores a small value that is replaced atomically and survives a power failure at any moment. Not
+ * thread-safe.
  *
- * <p>With sizes in bytes, a slot is {@code magic (4), sequence (8), length (2), value, CRC-32C of
- * the preceding bytes (4)}.
+ * <p>The file has two slots in separate disk blocks. They are written alternately, so a write never
+ * touches the current value. The file size never changes, so a sync writes no metadata.
  *
- * <p>Not thread-safe.
+ * <p>A slot contains:
+ *
+ * <ul>
+ *   <li>a magic number (4 bytes)
+ *   <li>a sequence number (8 bytes)
+ *   <li>the length of the value (2 bytes), then the value
+ *   <li>the CRC-32C of the preceding bytes (4 bytes)
+ * </ul>
  */
 public final class SlotFile implements AutoCloseable {
   /** The maximum size of the stored value. */

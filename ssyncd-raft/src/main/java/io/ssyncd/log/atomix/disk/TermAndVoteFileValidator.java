@@ -14,7 +14,13 @@ import org.slf4j.LoggerFactory;
  * reads it. The file has no checksum, so its term is checked against ssyncd's own copy in {@link
  * VoteAndAckFiles}. If the file is missing, the term and vote are recovered from that copy.
  *
- * <p>With sizes in bytes, the format is {@code term (8), has vote (1), name length (2), name}.
+ * <p>The file contains:
+ *
+ * <ul>
+ *   <li>the term (8 bytes)
+ *   <li>whether this member has voted (1 byte)
+ *   <li>the length of the candidate's name (2 bytes), then the name
+ * </ul>
  */
 final class TermAndVoteFileValidator {
   /** Elections cannot realistically reach a higher term, so a higher value indicates corruption. */

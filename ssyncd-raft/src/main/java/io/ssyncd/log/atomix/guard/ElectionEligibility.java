@@ -165,12 +165,14 @@ public final class ElectionEligibility {
   }
 
   /**
-   * Handles the term in a request from a leader (Raft paper, section 5.1). If the term is outdated,
-   * completes with false. Otherwise completes with true, after making this member a follower if it
-   * was a leader or candidate.
+   * Makes this member step down if it is a leader or candidate and another leader's request has a
+   * current or newer term (Raft paper, section 5.1).
    *
-   * <p>Atomix omits this step for configure and snapshot requests, so a former leader would adopt
+   * <p>Atomix omits this step for configure and snapshot requests. A former leader would then adopt
    * the newer term and keep acting as a leader.
+   *
+   * @return a future that completes with false if the request's term is outdated, and with true
+   *     otherwise
    */
   CompletableFuture<Boolean> stepDownUnlessLeaderTermIsStale(long term) {
     return callOnRaftThread(

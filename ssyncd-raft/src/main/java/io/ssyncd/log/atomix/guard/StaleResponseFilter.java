@@ -22,8 +22,9 @@ public final class StaleResponseFilter {
   }
 
   /**
-   * Returns a future that mirrors the response, but never completes if Atomix has reset its
-   * replication state for the member in the meantime. Called and completed on the Raft thread.
+   * Returns a future that completes with the given response, unless the response is stale. A
+   * response is stale if Atomix reset its replication state for the member after the request was
+   * sent. The returned future then never completes. Called and completed on the Raft thread.
    */
   public <T> CompletableFuture<T> dropIfStale(MemberId member, CompletableFuture<T> response) {
     RaftMemberContext state = context.getCluster().getMemberState(member);

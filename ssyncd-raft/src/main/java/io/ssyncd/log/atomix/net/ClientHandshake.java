@@ -192,11 +192,11 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     if (!handshakeResponse.isAccepted()) {
-      // The peer has rejected the handshake. If a shared key is configured, trust the rejection's
-      // code only if the peer has proved that it has the key. Otherwise an attacker could claim
-      // that this cluster no longer exists, and ssyncd would advise the operator to empty the data
-      // directory. Ignoring the code is harmless: a real member rejects before authenticating only
-      // if the keys differ or this host's address is not allowed.
+      // With a shared key, trust the reason code of a rejection only if the peer has proved that it
+      // has the key. Otherwise an attacker could claim that this cluster no longer exists, and
+      // ssyncd would advise the operator to empty the data directory. No useful code is lost: a
+      // real member rejects before authenticating only if the keys differ or this host's address is
+      // not allowed.
       boolean authenticated = exchange == null || exchange.isPeerAuthenticated();
       HandshakeResponse untrustedResponse =
           handshakeResponse.isNotAMember()

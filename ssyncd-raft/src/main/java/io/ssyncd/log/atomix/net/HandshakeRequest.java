@@ -5,10 +5,17 @@ import io.netty.buffer.ByteBufAllocator;
 import java.nio.charset.StandardCharsets;
 
 /**
- * The first message on a connection, sent by the connecting member. The big-endian encoding is
- * {@code length(2) magic(4) version(1) cluster(1+n) from(1+n) to(1+n)}. The numbers are sizes in
- * bytes, and 1+n means a length byte followed by n bytes of UTF-8. With a shared key, the format of
- * {@link KeyExchange} is used instead.
+ * The first message on a connection, sent by the connecting member. With a shared key, {@link
+ * KeyExchange} is used instead.
+ *
+ * <p>The encoding is big-endian and has these fields:
+ *
+ * <ul>
+ *   <li>the message length (2 bytes)
+ *   <li>a magic number (4 bytes)
+ *   <li>the format version (1 byte)
+ *   <li>{@code cluster}, {@code from} and {@code to}, each as UTF-8 with a one-byte length prefix
+ * </ul>
  *
  * @param cluster the sender's cluster name
  * @param from the sender's member name

@@ -4,9 +4,15 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 
 /**
- * The response to a {@link HandshakeRequest}, encoded as {@code length(2) magic(4) version(1)
- * code(1) text(1+n)}. The numbers are sizes in bytes, and 1+n means a length byte followed by n
- * bytes.
+ * The response to a {@link HandshakeRequest}. The encoding has these fields:
+ *
+ * <ul>
+ *   <li>the message length (2 bytes)
+ *   <li>a magic number (4 bytes)
+ *   <li>the format version (1 byte)
+ *   <li>the code (1 byte)
+ *   <li>the text, with a one-byte length prefix
+ * </ul>
  *
  * @param code 0 if accepted, 1 if rejected, 2 if the requester is not a member, or 3 if the
  *     requester's cluster no longer exists

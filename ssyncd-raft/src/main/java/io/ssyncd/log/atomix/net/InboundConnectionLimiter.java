@@ -74,10 +74,10 @@ final class InboundConnectionLimiter {
           connectionsInSameStage.stream()
               .filter(one -> highestCount.equals(byAddress.get(remoteAddressText(one))))
               .toList();
-      // Choose the connection to close so that a flood is unlikely to hit a real member. A real
-      // member sends data immediately, so the oldest of the silent connections is closed. A real
-      // member's handshake can be slow, so its connection may be the oldest one in the handshake.
-      // In that stage, a random connection is therefore closed.
+      // Close the connection that is least likely to be a real member's. Among connections that
+      // have sent nothing, that is the oldest, because a real member sends data immediately. Among
+      // connections in the handshake, pick one at random, because a real member's handshake can be
+      // slow.
       int victimIndex =
           connectionsInSameStage == silent
               ? 0

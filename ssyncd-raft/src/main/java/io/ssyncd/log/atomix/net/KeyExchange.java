@@ -8,22 +8,28 @@ import java.security.SecureRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The mutual challenge-response handshake for members with a shared key. Each message starts with
- * {@code length(2) magic(4) version(1) = 2 kind(1)}, big-endian. The sequence is:
+ * The handshake in which two members prove to each other that they have the shared key. It has four
+ * messages:
  *
  * <ul>
- *   <li>Client, kind 1 (hello): {@code cluster(1+n) from(1+n) to(1+n) nonce(32)}
- *   <li>Server, kind 2 (nonce): {@code nonce(32)}
- *   <li>Client, kind 3 (proof): the 32-byte HMAC-SHA256 of "ssyncd: I connect", the cluster, both
- *       member names and both nonces
- *   <li>Server, kind 3 (proof): the same with "ssyncd: I accept", followed by the {@link
- *       HandshakeResponse}
+ *   <li>The client sends a hello (type 1): the cluster name, its own name, the server's name and a
+ *       32-byte nonce. Each name has a one-byte length prefix.
+ *   <li>The server sends its own 32-byte nonce (type 2).
+ *   <li>The client sends its proof (type 3): the HMAC-SHA256 of the label "ssyncd: I connect", the
+ *       three names and both nonces.
+ *   <li>The server sends its proof (type 3), computed with the label "ssyncd: I accept", and then
+ *       the {@link HandshakeResponse}.
  * </ul>
  *
+ * <p>Each message starts with a big-endian header: length (2 bytes), magic number (4 bytes), format
+ * version 2 (1 byte) and type (1 byte).
+ *
  * <p>The client proves first, so an unauthenticated client gets no material for guessing the key
- * offline. The different labels prevent reflection, and the names prevent reuse for other members
- * or clusters. Later traffic is neither encrypted nor signed, so only TLS protects against an
- * attacker who can modify packets.
+ * offline. The different labels stop an attacker from echoing a proof back to its sender. The names
+ * stop reuse for other members or clusters.
+ *
+ * <p>Later traffic is neither encrypted nor signed, so only TLS protects against an attacker who
+ * can modify packets.
  */
 final class KeyExchange {
   static final byte VERSION = 2;

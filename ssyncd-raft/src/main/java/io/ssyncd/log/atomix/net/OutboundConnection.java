@@ -37,10 +37,7 @@ final class OutboundConnection {
   /** The minimum time between two connection attempts. */
   private static final long RECONNECT_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-  /**
-   * After this member's TLS certificate is renewed, it opens a new connection to replace the one
-   * that uses the old certificate. This is the minimum time between two such attempts.
-   */
+  /** The minimum time between two attempts to reconnect with a renewed TLS certificate. */
   private static final long RENEWAL_RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   /**

@@ -5,9 +5,16 @@ import io.netty.buffer.ByteBufAllocator;
 import java.nio.charset.StandardCharsets;
 
 /**
- * A request or response that is sent after the handshake. The big-endian encoding is {@code
- * length(4) kind(1) id(8)}, with sizes in bytes. A request continues with its subject, which has a
- * one-byte length prefix. The payload comes last. The length field does not count itself.
+ * A request or response that is sent after the handshake. The encoding is big-endian and has these
+ * fields:
+ *
+ * <ul>
+ *   <li>the length of the rest of the frame (4 bytes)
+ *   <li>the frame type (1 byte)
+ *   <li>the request ID (8 bytes)
+ *   <li>in a request only, the subject with a one-byte length prefix
+ *   <li>the payload
+ * </ul>
  *
  * @param frameType the frame type, one of this class's constants
  * @param id the request ID, which matches a response to its request

@@ -5,14 +5,15 @@ import io.ssyncd.log.atomix.codec.FieldReader;
 import io.ssyncd.log.atomix.codec.FieldWriter;
 
 /**
- * A probe request or response between two members. The big-endian encoding is {@code version(1)
- * sent(8) received(8) responded(8) status}.
+ * A probe request or response between two members. It is encoded as a version byte, the three
+ * timestamps (8 bytes each, big-endian) and the status message.
  *
- * @param sentMicros when the request was sent, in microseconds on any clock of the requester; the
- *     response echoes it
- * @param receivedMicros when the request arrived, in microseconds since 1970 on the responder's
- *     wall clock; 0 in a request
- * @param respondedMicros when the response was sent, on the same clock; 0 in a request
+ * <p>All timestamps are in microseconds. The requester may use any clock. The responder uses its
+ * wall clock, counted from 1970.
+ *
+ * @param sentMicros when the requester sent the request; the response echoes this value
+ * @param receivedMicros when the responder received the request; 0 in a request
+ * @param respondedMicros when the responder sent the response; 0 in a request
  * @param statusMessage the sender's latest member status message
  */
 public record Probe(

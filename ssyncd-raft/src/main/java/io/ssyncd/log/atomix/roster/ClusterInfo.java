@@ -15,9 +15,19 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The cluster state that a member reports to a member without a Raft log. The big-endian encoding
- * is {@code version u8 = 1 | formed u8 | term i64 | last entry: term i64, index i64 |
- * configuration: index i64, term i64, time i64, count u8, (name, type u8)[count] | member list}.
+ * The cluster state that a member reports to a member without a Raft log. The encoding is
+ * big-endian and has these fields:
+ *
+ * <ul>
+ *   <li>the format version, which is 1 (1 byte)
+ *   <li>whether the cluster is formed (1 byte)
+ *   <li>the current term (8 bytes)
+ *   <li>the term and index of the last log entry (8 bytes each)
+ *   <li>the index, term and timestamp of the Raft configuration (8 bytes each)
+ *   <li>the number of members in that configuration (1 byte), then each member's name and one-byte
+ *       type
+ *   <li>the {@link MemberList}
+ * </ul>
  *
  * @param isClusterFormed whether the responder has a Raft configuration and a non-empty log
  * @param term the responder's current term

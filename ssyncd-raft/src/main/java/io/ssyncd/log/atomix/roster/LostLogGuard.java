@@ -69,10 +69,10 @@ public final class LostLogGuard {
   }
 
   /**
-   * Returns whether this member may vote for the candidate. The result is always true unless this
-   * member has lost its log. Such a member has stored a catch-up target: the last entry of the most
-   * up-to-date log among the other voters. It may vote only if its own log or the candidate's log
-   * has reached that target.
+   * Returns whether this member may vote for the candidate. Only a member that has lost its log is
+   * restricted. It may vote only if its own log or the candidate's log has reached the catch-up
+   * target. That target is the last entry of the most up-to-date log that the other voters
+   * reported.
    */
   public boolean mayVoteFor(LastEntry ownLastEntry, LastEntry candidateLastEntry) {
     LastEntry target = catchUpTarget;

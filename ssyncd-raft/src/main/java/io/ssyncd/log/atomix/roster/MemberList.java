@@ -13,9 +13,16 @@ import java.util.TreeMap;
  * holds only names, with this list. The list is changed by log entries, and is stored in snapshots
  * and in a file in the log directory. Immutable.
  *
- * <p>The big-endian encoding is {@code version u8 = 1 | index i64 | count u8 | member[count]},
- * where a member is {@code name | host | port u16 | witness u8}. Names are UTF-8 with a one-byte
- * length prefix.
+ * <p>The encoding is big-endian and has these fields:
+ *
+ * <ul>
+ *   <li>the format version, which is 1 (1 byte)
+ *   <li>the log index (8 bytes)
+ *   <li>the number of members (1 byte)
+ *   <li>for each member, its name, host, port (2 bytes) and witness flag (1 byte)
+ * </ul>
+ *
+ * <p>Names are UTF-8 with a one-byte length prefix.
  *
  * @param index the log index of the last change, or 0 if the list comes from the configuration file
  * @param members the addresses by member name, at most {@link LogConfig#MAX_MEMBERS}

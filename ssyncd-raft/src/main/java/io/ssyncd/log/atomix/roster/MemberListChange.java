@@ -6,10 +6,16 @@ import io.ssyncd.log.atomix.codec.FieldWriter;
 import java.util.SortedMap;
 
 /**
- * A log entry that changes the {@link MemberList}. The encoding is {@code version u8 = 1 | code
- * u8}, followed by a member for code 1 (put), a name for code 2 (remove), or a count and members
- * for code 3 (initialise). A format change needs a new version, so that older members halt instead
- * of diverging.
+ * A log entry that changes the {@link MemberList}. The encoding starts with one byte for the format
+ * version (1) and one for the type of change. The rest depends on the type:
+ *
+ * <ul>
+ *   <li>Type 1, add or update: the member.
+ *   <li>Type 2, remove: the member's name.
+ *   <li>Type 3, initialise: the number of members, then each member.
+ * </ul>
+ *
+ * <p>A format change needs a new version, so that older members halt instead of diverging.
  */
 public sealed interface MemberListChange {
   /** Adds a member, or changes the address of an existing member. */

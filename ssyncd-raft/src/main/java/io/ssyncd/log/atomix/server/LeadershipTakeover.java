@@ -60,10 +60,11 @@ public final class LeadershipTakeover {
   }
 
   /**
-   * Completes when this member is the leader. May be called once, from any thread.
+   * Tries to make this member the leader. May be called once, from any thread.
    *
-   * @return fails with the last attempt's error, which is {@link LogUnavailableException} if no
-   *     leader is known, the leader does not step down, or this member is not elected
+   * @return a future that completes when this member is the leader, or fails with the last
+   *     attempt's error. That error is {@link LogUnavailableException} if no leader is known, the
+   *     leader does not step down, or this member is not elected.
    */
   public CompletableFuture<Void> becomeLeader() {
     return becomeLeader(System.nanoTime() + timeout.toNanos());

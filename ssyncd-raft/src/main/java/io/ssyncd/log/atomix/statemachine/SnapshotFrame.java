@@ -10,10 +10,16 @@ import java.util.Objects;
 import java.util.zip.CRC32C;
 
 /**
- * The format of ssyncd's state within an Atomix snapshot. A header (magic, version, last index) is
- * followed by chunks of {@code length, running checksum, bytes}, and then by an empty chunk with
- * the total size. This detects empty, truncated and corrupt snapshots. Since version 2, the payload
- * starts with a length-prefixed {@link MemberList}.
+ * The format of ssyncd's state within an Atomix snapshot. It lets a reader detect empty, truncated
+ * and corrupt snapshots. The parts are:
+ *
+ * <ul>
+ *   <li>A header with a magic number, the format version and the last applied log index.
+ *   <li>The payload, split into chunks. Each chunk starts with its length and a running checksum.
+ *   <li>An end marker: an empty chunk with the total size.
+ * </ul>
+ *
+ * <p>Since version 2, the payload starts with a length-prefixed {@link MemberList}.
  */
 public final class SnapshotFrame {
   /** The maximum payload size of one checksummed chunk. */

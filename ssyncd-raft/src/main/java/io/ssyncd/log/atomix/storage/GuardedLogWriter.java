@@ -114,9 +114,8 @@ public final class GuardedLogWriter extends RaftLogWriter {
   public void truncate(long index) {
     if (index < delegate.getLastIndex()) {
       if (index < commitIndex.getAsLong()) {
-        // Committed entries must never be truncated. Atomix checks this too, but only after
-        // prepareForTruncation has lowered the on-disk record of the highest acknowledged index.
-        // Check here first, so that a rejected request changes nothing.
+        // Reject the truncation of committed entries. Atomix would reject it too, but by then
+        // prepareForTruncation would already have lowered the acknowledged index on disk.
         throw new IndexOutOfBoundsException(
             "cannot truncate the Raft log at index "
                 + index
@@ -144,11 +143,10 @@ public final class GuardedLogWriter extends RaftLogWriter {
     if (index - 1 <= commitIndex.getAsLong() && index - 1 <= delegate.getLastIndex()) {
       return;
     }
-    // Atomix is about to delete all log segments, so set the stored index of the last acknowledged
-    // entry to 0. Otherwise, after a crash before the next sync, the startup check would report
-    // that acknowledged entries were lost. Forgetting this index does not let this member vote for
-    // an outdated candidate (Raft paper, section 5.4.1): a candidate's log must still reach the
-    // index of this member's snapshot.
+    // Atomix is about to delete all log segments, so reset the stored acknowledged index to 0.
+    // Otherwise, after a crash, the startup check could report that acknowledged entries were lost.
+    // Elections stay safe, because this member votes only for candidates whose logs reach the index
+    // of its snapshot (Raft paper, section 5.4.1).
     prepareForTruncation(0);
     delegate.reset(index);
     reader.reset(index);

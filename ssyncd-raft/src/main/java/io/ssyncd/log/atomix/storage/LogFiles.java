@@ -135,10 +135,9 @@ public final class LogFiles {
         .withStorageLevel(StorageLevel.MAPPED)
         .withMaxSegmentSize(segmentBytes)
         .withMaxEntrySize(MAX_ENTRY_BYTES)
-        // Suppress Atomix's automatic snapshots unless the disk is almost full. Atomix's "dynamic
-        // compaction" option skips snapshots while the server is under high load. ssyncd's
-        // ServerContext deliberately always reports high load, so enabling the option has that
-        // effect permanently.
+        // With dynamic compaction, Atomix skips its automatic snapshots under high load, unless the
+        // disk is almost full. ServerContext always reports high load, so that ssyncd can take the
+        // snapshots itself.
         .withDynamicCompaction(true)
         .withFreeDiskBuffer(MINIMAL_FREE_RATIO)
         .withFreeMemoryBuffer(MINIMAL_FREE_RATIO)

@@ -19,14 +19,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Verifies all snapshot files at startup, before Atomix uses them. Atomix 3.1.12
- * (SnapshotDescriptor, FileSnapshot, RaftServiceManager) reads a snapshot only when it applies the
- * next entry, and continues without it after an error. It also deletes any snapshot that is not
- * marked as complete.
+ * Verifies all snapshot files at startup, before Atomix uses them. Atomix 3.1.12 reads a snapshot
+ * only when it applies the next entry, and continues without the snapshot after an error. It also
+ * deletes any snapshot that is not marked as complete.
  *
- * <p>With sizes in bytes, a file is {@code index (8), time (8), version (4), complete (1), padding
- * to 64, length (4), services}. A service is {@code length (4), id (8), type, name, configuration,
- * id (8), type, name, index (8), time (8), client sessions}, followed by a {@link SnapshotFrame}.
+ * <p>Atomix's SnapshotDescriptor, FileSnapshot and RaftServiceManager define the file format. Sizes
+ * are in bytes.
+ *
+ * <ul>
+ *   <li>A header, padded to 64 bytes: index (8), time (8), version (4) and complete flag (1).
+ *   <li>A length (4), then the Atomix services.
+ * </ul>
+ *
+ * <p>Each service consists of:
+ *
+ * <ul>
+ *   <li>its length (4), ID (8), type, name and configuration
+ *   <li>its ID (8), type and name again
+ *   <li>an index (8), a time (8) and the client sessions
+ *   <li>ssyncd's state, as a {@link SnapshotFrame}
+ * </ul>
  */
 final class SnapshotFileVerifier {
   private static final int HEADER_BYTES = 64;

@@ -191,9 +191,9 @@ public final class SnapshotTaker {
     long index = context.getLastApplied();
     Snapshot current = context.getSnapshotStore().getCurrentSnapshot();
     if (current != null && index <= current.index()) {
-      // Skip the snapshot, because the current snapshot already covers the last applied index. The
-      // in-memory state may even be older than the current snapshot. If that snapshot came from the
-      // leader, Atomix loads it only when the next entry is applied.
+      // Skip the snapshot, because the current one already covers the last applied index. A new one
+      // could even hold older state, because Atomix loads a snapshot from the leader only when it
+      // applies the next entry.
       executeUnlessStopped(this::onSnapshotAlreadyUpToDate, context.getThreadContext());
       return;
     }
