@@ -108,8 +108,8 @@ class TwoPools {
         last,
         new SnapshotOffer() {
           @Override
-          public List<DatasetOrSubvolume> parts() {
-            return offer.parts();
+          public List<DatasetOrSubvolume> datasetsOrSubvolumes() {
+            return offer.datasetsOrSubvolumes();
           }
 
           @Override

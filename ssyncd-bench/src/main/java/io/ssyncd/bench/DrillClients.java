@@ -76,9 +76,9 @@ final class DrillClients {
         .toList();
   }
 
-  private static String sessionKeyForClient(SimulatorSessionType type, int number) {
+  private static String sessionKeyForClient(SimulatorSessionType type, int clientIndex) {
     return PoundTraffic.sessionKey(
-        type, "client" + number, BalancerNetwork.PREFIX + (FIRST_HOST + number));
+        type, "client" + clientIndex, BalancerNetwork.PREFIX + (FIRST_HOST + clientIndex));
   }
 
   /**

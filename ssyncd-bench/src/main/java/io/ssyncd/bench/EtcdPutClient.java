@@ -120,7 +120,7 @@ final class EtcdPutClient implements AutoCloseable {
         pending.writeTo(out);
         pending.reset();
       }
-      if (readFrame()) {
+      if (readFrameAndCheckIfPutCompleted()) {
         inFlight--;
       }
     }
@@ -146,7 +146,7 @@ final class EtcdPutClient implements AutoCloseable {
   }
 
   /** Reads one HTTP/2 frame. Returns true if the frame completes a put. */
-  private boolean readFrame() throws IOException {
+  private boolean readFrameAndCheckIfPutCompleted() throws IOException {
     int head = in.readInt();
     int flags = in.readUnsignedByte();
     int streamId = in.readInt();

@@ -70,10 +70,10 @@ final class FailoverClients implements AutoCloseable {
         from.callInNamespace(
             () ->
                 scheduler.scheduleAtFixedRate(
-                    this::submitRandomRequest, 0, REQUEST_INTERVAL_MS, TimeUnit.MILLISECONDS));
+                    this::submitRequestFromRandomClient, 0, REQUEST_INTERVAL_MS, TimeUnit.MILLISECONDS));
   }
 
-  private void submitRandomRequest() {
+  private void submitRequestFromRandomClient() {
     int client = random.nextInt(count);
     requestPool.execute(() -> sendRequest(client));
   }
@@ -83,7 +83,7 @@ final class FailoverClients implements AutoCloseable {
       byte[] cookie = FailoverCluster.sessionCookie(client).getBytes(StandardCharsets.US_ASCII);
       String response =
           PoundTraffic.fetchResponse(
-              at, service, service.urlPrefixAsListenerService(0), cookie, timeoutMs);
+              at, service, service.urlPrefixInListener(0), cookie, timeoutMs);
       String status = response.lines().findFirst().orElse("nothing");
       if (status.contains(" 200 ")) {
         String expectedBackend =

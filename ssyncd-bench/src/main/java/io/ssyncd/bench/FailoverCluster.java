@@ -112,7 +112,7 @@ final class FailoverCluster implements AutoCloseable {
 
   /** Selects the ssyncd version that each daemon runs from its next start. */
   FailoverCluster useSsyncdVersion(Distribution version) {
-    cluster.members().forEach(member -> member.install(version));
+    cluster.members().forEach(member -> member.useDistribution(version));
     return this;
   }
 
@@ -128,7 +128,7 @@ final class FailoverCluster implements AutoCloseable {
   void restartWithSsyncdVersion(DaemonMember member, Distribution version) {
     System.err.println("bench: " + member.name() + " gets " + version.home());
     int unused = member.stop();
-    member.install(version);
+    member.useDistribution(version);
     member.start();
     cluster.awaitThat(
         member.name() + " is healthy, and another one serves or it does",
@@ -156,7 +156,7 @@ final class FailoverCluster implements AutoCloseable {
           new KeepalivedProcess(
               network.namespaceOf(member), member.directory().resolve("keepalived"));
       keepalived.put(member, process);
-      process.configure(example.configFor(member, priority)).start();
+      process.configure(example.buildConfigText(member, priority)).start();
     }
     return cluster.await(
         "a balancer that serves, and two that could",

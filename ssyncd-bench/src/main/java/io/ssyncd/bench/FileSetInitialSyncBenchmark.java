@@ -89,7 +89,7 @@ final class FileSetInitialSyncBenchmark {
    * Runs {@code ssyncdctl files write}, which blocks until the new version is accepted or rejected.
    */
   private static ExternalCommand.Result publishFileSet(DaemonMember member) {
-    String tool = Distribution.currentBuild().ssyncdctl().toString();
+    String tool = Distribution.currentBuild().ssyncdctlPath().toString();
     String socket = member.controlSocket().toString();
     return ExternalCommand.run(
         Path.of("."), List.of(tool, "--socket", socket, "files", "write", SET), TIMEOUT);

@@ -117,7 +117,7 @@ final class HaproxyPeers implements AutoCloseable {
    */
   double measureInsertRate(SessionKeyGenerator keys, int entries, int keysPerRequest)
       throws IOException, InterruptedException {
-    long before = readEntryCount(0);
+    long before = readStickTableEntryCount(0);
     long start = System.nanoTime();
     List<CompletableFuture<Void>> senders = new ArrayList<>();
     for (int i = 0; i < CONNECTIONS; i++) {
@@ -210,15 +210,15 @@ final class HaproxyPeers implements AutoCloseable {
 
   private void awaitEntryCount(long entries) throws IOException, InterruptedException {
     for (int i = 0; i < processes.size(); i++) {
-      while (readEntryCount(i) < entries) {
+      while (readStickTableEntryCount(i) < entries) {
         processes.get(i).requireAlive();
         TimeUnit.MILLISECONDS.sleep(2);
       }
     }
   }
 
-  private long readEntryCount(int process) throws IOException, InterruptedException {
-    try (SocketChannel channel = connect(runtimeSocketPath(process))) {
+  private long readStickTableEntryCount(int processIndex) throws IOException, InterruptedException {
+    try (SocketChannel channel = connect(runtimeSocketPath(processIndex))) {
       channel.write(ByteBuffer.wrap("show table\n".getBytes(StandardCharsets.US_ASCII)));
       ByteArrayOutputStream response = new ByteArrayOutputStream();
       Channels.newInputStream(channel).transferTo(response);

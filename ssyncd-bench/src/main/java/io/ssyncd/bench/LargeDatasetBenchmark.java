@@ -103,7 +103,7 @@ final class LargeDatasetBenchmark {
     runShell(datasetDiskOf(first), "sync -f .");
     String checksum = computeDirectoryChecksum(first, "live");
     cluster.start().awaitLeader();
-    sendControlRequest(first, newSwitchToMasterRequest());
+    sendControlRequest(first, newBecomeLeaderRequest());
     measureInitialReplication(first);
     verifyReplicaChecksums(checksum);
 
@@ -117,7 +117,7 @@ final class LargeDatasetBenchmark {
         cluster.members().stream().filter(m -> m != formerLeader).findFirst().orElseThrow();
     checksum = overwriteFilesAndComputeChecksum(formerLeader);
     runAndRecordDuration(
-        "handoverS", () -> sendControlRequest(successor, newSwitchToMasterRequest()));
+        "handoverS", () -> sendControlRequest(successor, newBecomeLeaderRequest()));
     verifyChecksum(awaitLeaderWithWritableDataset(), "live", checksum);
     awaitReplicasUpToDate();
 
@@ -257,7 +257,7 @@ final class LargeDatasetBenchmark {
     return member.status().orElse(MissingNode.getInstance());
   }
 
-  private static ObjectNode newSwitchToMasterRequest() {
+  private static ObjectNode newBecomeLeaderRequest() {
     return ControlCall.newRequest("switch").put("to", "master");
   }
 

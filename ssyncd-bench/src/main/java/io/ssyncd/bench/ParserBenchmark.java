@@ -60,7 +60,7 @@ public class ParserBenchmark {
   public void generateTableText() {
     StringBuilder piece = new StringBuilder();
     for (int i = 0; i < ROWS; i++) {
-      String row = formatKernelRow(i);
+      String row = formatXtRecentRow(i);
       if (piece.length() + row.length() > CHUNK_BYTES) {
         chunks.add(piece.toString().getBytes(StandardCharsets.US_ASCII));
         piece.setLength(0);
@@ -70,16 +70,16 @@ public class ParserBenchmark {
     chunks.add(piece.toString().getBytes(StandardCharsets.US_ASCII));
   }
 
-  private String formatKernelRow(int i) {
+  private String formatXtRecentRow(int rowIndex) {
     String address =
         family.equals("ipv6")
-            ? "2001:0db8:0000:0000:0000:0000:0000:%04x".formatted(i)
-            : "203.0.113." + i;
-    long last = JIFFIES + i + 250L * (stamps - 1);
+            ? "2001:0db8:0000:0000:0000:0000:0000:%04x".formatted(rowIndex)
+            : "203.0.113." + rowIndex;
+    long last = JIFFIES + rowIndex + 250L * (stamps - 1);
     StringBuilder row = new StringBuilder("src=" + address + " ttl: 64 last_seen: " + last);
     row.append(" oldest_pkt: ").append(stamps);
     for (int s = 0; s < stamps; s++) {
-      row.append(s == 0 ? " " : ", ").append(JIFFIES + i + 250L * s);
+      row.append(s == 0 ? " " : ", ").append(JIFFIES + rowIndex + 250L * s);
     }
     return row.append('\n').toString();
   }

@@ -95,8 +95,8 @@ public final class PoundDrill {
     try (BalancerNetwork network = BalancerNetwork.of(3);
         BackendServers servers = new BackendServers()) {
       Set<Farm.Backend> backends = new LinkedHashSet<>();
-      testCases.forEach(change -> backends.addAll(FarmChange.backends(change.before())));
-      testCases.forEach(change -> backends.addAll(FarmChange.backends(change.after())));
+      testCases.forEach(change -> backends.addAll(FarmChange.allBackendsOf(change.before())));
+      testCases.forEach(change -> backends.addAll(FarmChange.allBackendsOf(change.after())));
       Set<String> addresses = new LinkedHashSet<>(DrillClients.clientSourceAddresses());
       backends.forEach(backend -> addresses.add(backend.address()));
       network.connectTestProcessToBridge(addresses);

@@ -75,21 +75,21 @@ final class RecentPollingCpuBenchmark {
     }
   }
 
-  private CpuUsage measureCpuUsage(ClusterSpec spec, int entries)
+  private CpuUsage measureCpuUsage(ClusterSpec spec, int expectedEntryCount)
       throws IOException, InterruptedException {
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember member = cluster.start().awaitLeader();
-      cluster.awaitThat("all entries collected", () -> countRecentEntries(member) == entries);
+      cluster.awaitThat("all entries collected", () -> countRecentEntries(member) == expectedEntryCount);
       double first = measureCpuUsageAsFractionOfOneCore(member, WARM_UP_SECONDS);
-      double before = entries == 0 ? 0 : fetchTableReadCount();
+      double before = expectedEntryCount == 0 ? 0 : fetchXtRecentPollCount();
       double steady = measureCpuUsageAsFractionOfOneCore(member, SECONDS);
-      pollsPerSecond = entries == 0 ? 0 : (fetchTableReadCount() - before) / SECONDS;
+      pollsPerSecond = expectedEntryCount == 0 ? 0 : (fetchXtRecentPollCount() - before) / SECONDS;
       return new CpuUsage(first, steady);
     }
   }
 
   /** Returns the number of xt_recent table reads so far, from the daemon's metrics endpoint. */
-  private static double fetchTableReadCount() throws IOException, InterruptedException {
+  private static double fetchXtRecentPollCount() throws IOException, InterruptedException {
     HttpRequest request =
         HttpRequest.newBuilder(URI.create("http://" + METRICS + "/metrics")).build();
     String text = HttpClient.newHttpClient().send(request, BodyHandlers.ofString()).body();

@@ -28,9 +28,9 @@ final class RecentTablesFixture implements AutoCloseable {
   }
 
   /** Creates the given number of empty xt_recent tables. */
-  static RecentTablesFixture create(int count) throws IOException, InterruptedException {
+  static RecentTablesFixture create(int tableCount) throws IOException, InterruptedException {
     NetworkNamespace namespace = NetworkNamespace.create();
-    List<String> names = IntStream.range(0, count).mapToObj("T%03d"::formatted).toList();
+    List<String> names = IntStream.range(0, tableCount).mapToObj("T%03d"::formatted).toList();
     for (String name : names) {
       namespace.createRecentTable(name, false);
     }

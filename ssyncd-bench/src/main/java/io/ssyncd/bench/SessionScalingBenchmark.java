@@ -56,12 +56,12 @@ final class SessionScalingBenchmark {
       out.put("emptyMb", toMebibytes(LiveHeap.measureBytes(cluster.followers().get(0))));
       for (int size : sizes) {
         System.err.println("bench: " + size + " sessions");
-        measureAtSize(cluster, size, out.withArray("sizes").addObject());
+        measureAtSessionCount(cluster, size, out.withArray("sizes").addObject());
       }
     }
   }
 
-  private static void measureAtSize(DaemonCluster cluster, int sessionCount, ObjectNode out)
+  private static void measureAtSessionCount(DaemonCluster cluster, int sessionCount, ObjectNode out)
       throws IOException, InterruptedException {
     out.put("sessions", sessionCount);
     addSessionsAndMeasureRate(cluster, sessionCount, out);
@@ -131,7 +131,7 @@ final class SessionScalingBenchmark {
     try (ReplicationGapMonitor gapMonitor =
         new ReplicationGapMonitor(cluster, leader, "during" + sessionCount)) {
       CompletableFuture<Void> purge =
-          CompletableFuture.runAsync(() -> triggerSnapshotWithEmptyPurge(leader));
+          CompletableFuture.runAsync(() -> triggerRaftSnapshot(leader));
       cluster.awaitThat("the purge is committed", () -> countCompletedPurges(leader) > before);
       gapMonitor.reset();
       long start = System.nanoTime();
@@ -141,7 +141,7 @@ final class SessionScalingBenchmark {
     }
   }
 
-  private static void triggerSnapshotWithEmptyPurge(DaemonMember leader) {
+  private static void triggerRaftSnapshot(DaemonMember leader) {
     try {
       ControlCall.send(
           leader.controlSocket(),

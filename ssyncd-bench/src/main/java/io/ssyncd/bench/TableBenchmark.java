@@ -116,14 +116,14 @@ public class TableBenchmark {
       applyBatchOfPuts(i -> keys.get(Math.min(first + i, RECORDS - 1)));
     }
     for (int i = 0; i < BATCH; i++) {
-      sampleMutations.add(createPut(keys.get(i)));
+      sampleMutations.add(createPutMutation(keys.get(i)));
     }
     sampleMutations.forEach(builder::add);
     batch = builder.encode("lb1", epoch, 1);
     for (int i = 0; i < 2 * RECORDS / BATCH; i++) {
       builder.clear();
       for (int j = 0; j < BATCH; j++) {
-        builder.add(createPut(keys.get(random.nextInt(RECORDS))));
+        builder.add(createPutMutation(keys.get(random.nextInt(RECORDS))));
       }
       batches.add(builder.encode("lb1", epoch, 1));
     }
@@ -136,7 +136,7 @@ public class TableBenchmark {
     table.apply(epoch, EntryCodec.encode(new Entry.Open("lb1", new UUID(0, epoch))));
   }
 
-  private Mutation createPut(Bytes key) {
+  private Mutation createPutMutation(Bytes key) {
     if (key.length() == IPV4_BYTES) {
       long[] stampsMs = new long[STAMPS];
       Arrays.fill(stampsMs, random.nextLong());
@@ -151,7 +151,7 @@ public class TableBenchmark {
   private Outcome applyBatchOfPuts(IntFunction<Bytes> keyForIndex) {
     builder.clear();
     for (int i = 0; i < BATCH; i++) {
-      builder.add(createPut(keyForIndex.apply(i)));
+      builder.add(createPutMutation(keyForIndex.apply(i)));
     }
     return applyLogEntryOrThrow(builder.encode("lb1", epoch, ++sequence));
   }

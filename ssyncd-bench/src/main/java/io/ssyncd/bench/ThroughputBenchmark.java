@@ -141,7 +141,7 @@ final class ThroughputBenchmark {
         .pound(SystemBench.FARM)
         .generateTraffic(
             SessionKeyGenerator.withPrefixPaddedToFixedLength(keyPrefix).prefix(), sessions);
-    cluster.awaitSessions(SystemBench.FARM, expectedSessions);
+    cluster.awaitSessionCount(SystemBench.FARM, expectedSessions);
     return sessions * 1e9 / (System.nanoTime() - start);
   }
 

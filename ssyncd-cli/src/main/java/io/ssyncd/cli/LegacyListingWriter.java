@@ -47,7 +47,7 @@ public final class LegacyListingWriter {
    */
   public void writeSession(JsonNode json) {
     RecordView item = new RecordView(json);
-    String farm = item.scope();
+    String farm = item.farmOrTableName();
     if (!farm.equals(scope)) {
       scope = farm;
       listener = -1;
@@ -117,7 +117,7 @@ public final class LegacyListingWriter {
   }
 
   private void writeTableHeaderIfNew(RecordView item) {
-    String table = item.scope();
+    String table = item.farmOrTableName();
     if (!table.equals(scope)) {
       scope = table;
       writeUtf8("# " + TerminalEscaper.escape(table) + "\n");
@@ -127,8 +127,8 @@ public final class LegacyListingWriter {
   /** Writes the record count of one farm, table or map. */
   public void writeCount(JsonNode json) {
     CountItem item = new CountItem(json);
-    String name = TerminalEscaper.escape(item.scope());
-    if (item.hasServices()) {
+    String name = TerminalEscaper.escape(item.farmOrTableName());
+    if (item.hasCountsPerService()) {
       writeUtf8("farm:  " + name + "\n");
       item.countsPerService().forEach(each -> writeUtf8(each.count() + "\n"));
     } else {

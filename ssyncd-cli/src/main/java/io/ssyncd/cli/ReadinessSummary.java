@@ -26,7 +26,7 @@ public final class ReadinessSummary {
   }
 
   /** Returns a member's readiness as a table cell. */
-  public static String formatReadinessCell(MemberView member) {
+  public static String formatFailoverReadiness(MemberView member) {
     if (!member.reachable()) {
       return "UNREACHABLE";
     }

@@ -69,7 +69,7 @@ public final class StatusSummary {
             member -> {
               if (!member.reachable()) {
                 unreachable.add(formatName.apply(member.name()));
-              } else if (member.lagEntries().orElse(1) > 0) {
+              } else if (member.lagInLogEntries().orElse(1) > 0) {
                 behind.add(formatName.apply(member.name()));
               }
             });
@@ -94,7 +94,7 @@ public final class StatusSummary {
     }
     long voters = voters(status).count();
     String count =
-        reachableVoters(status)
+        countReachableVoters(status)
             + " of "
             + voters
             + " voters reachable, "
@@ -118,20 +118,20 @@ public final class StatusSummary {
   public static long countTolerableMemberFailures(ClusterView status) {
     long serving = members(status).filter(m -> m.reachable() && !m.isWitness()).count();
     return Math.min(
-        reachableVoters(status) - quorumSize(status),
+        countReachableVoters(status) - quorumSize(status),
         serving - countMembersInMaintenance(status) - 1);
   }
 
   /** Returns whether the reachable voters could form a quorum. */
   public static boolean enoughVotersAreReachable(ClusterView status) {
-    return reachableVoters(status) >= quorumSize(status);
+    return countReachableVoters(status) >= quorumSize(status);
   }
 
   private static long quorumSize(ClusterView status) {
     return voters(status).count() / 2 + 1;
   }
 
-  private static long reachableVoters(ClusterView status) {
+  private static long countReachableVoters(ClusterView status) {
     return voters(status).filter(MemberView::reachable).count();
   }
 

@@ -94,7 +94,7 @@ final class DaemonRunner {
         FreeDiskSpaceWaiter disk = new FreeDiskSpaceWaiter(settings);
         boolean full;
         try {
-          full = runNodeAndCheckIfFailedOnLowDiskSpace(disk, systemd);
+          full = runNodeAndReturnWhetherItRanOutOfDiskSpace(disk, systemd);
         } catch (LogRefusedException e) {
           full = disk.isFreeSpaceBelowMinimum();
           if (!full) {
@@ -118,7 +118,7 @@ final class DaemonRunner {
    * Starts this cluster member and blocks until it stops. Returns true if it stopped with an error
    * while free disk space was low, which suggests that a full disk was the cause.
    */
-  private boolean runNodeAndCheckIfFailedOnLowDiskSpace(
+  private boolean runNodeAndReturnWhetherItRanOutOfDiskSpace(
       FreeDiskSpaceWaiter disk, SystemdNotifier systemd)
       throws IOException, LogRefusedException, InterruptedException {
     Process markerProcess = null;

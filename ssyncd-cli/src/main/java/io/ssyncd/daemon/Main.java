@@ -193,7 +193,7 @@ public final class Main implements Callable<Integer> {
 
   private int runInPairMode() throws InterruptedException {
     if (background && !BackgroundLauncher.isBackgroundDaemonProcess()) {
-      return startInBackground(pair.socket(), pair.isMaster());
+      return startInBackground(pair.controlSocketPath(), pair.isMaster());
     }
     try {
       Optional<Settings> settings =
@@ -257,8 +257,8 @@ public final class Main implements Callable<Integer> {
   }
 
   private static List<Warning> collectStartupWarnings(
-      Settings settings, FilePermissionMonitor files, List<Warning> setupWarnings) {
-    return Stream.of(settings.warnings(), files.warnings(), setupWarnings)
+      Settings settings, FilePermissionMonitor permissionMonitor, List<Warning> setupWarnings) {
+    return Stream.of(settings.warnings(), permissionMonitor.warnings(), setupWarnings)
         .flatMap(List::stream)
         .toList();
   }

@@ -199,12 +199,12 @@ final class TlsCommand implements Callable<Integer> {
     void run() throws IOException;
   }
 
-  private static int runAndGetExitCode(CommandLine line, IoAction work) {
+  private static int runAndGetExitCode(CommandLine commandLine, IoAction work) {
     try {
       work.run();
       return ExitCode.OK;
     } catch (IOException e) {
-      line.getErr().println(e.getMessage());
+      commandLine.getErr().println(e.getMessage());
       return ExitCode.REFUSED;
     }
   }

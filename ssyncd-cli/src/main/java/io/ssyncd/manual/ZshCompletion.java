@@ -26,16 +26,16 @@ final class ZshCompletion {
     return generator.out.append("_").append(name).append(" \"$@\"\n").toString();
   }
 
-  private void appendFunction(CommandLine line, String function) {
+  private void appendFunction(CommandLine line, String functionName) {
     List<String> functions = new ArrayList<>();
     line.getSubcommands()
         .forEach(
             (name, sub) -> {
-              appendFunction(sub, function + "_" + name);
+              appendFunction(sub, functionName + "_" + name);
               functions.add(name);
             });
     CommandSpec command = line.getCommandSpec();
-    out.append(function).append("() {\n  local state line curcontext=$curcontext\n");
+    out.append(functionName).append("() {\n  local state line curcontext=$curcontext\n");
     out.append("  _arguments -C");
     command.options().stream().filter(o -> !o.hidden()).forEach(this::appendOption);
     if (functions.isEmpty()) {
@@ -56,7 +56,7 @@ final class ZshCompletion {
     out.append("      )\n      _describe verb verbs ;;\n    words)\n      case $words[1] in\n");
     for (String name : functions) {
       out.append("        ").append(name).append(") ");
-      out.append(function).append('_').append(name).append(" ;;\n");
+      out.append(functionName).append('_').append(name).append(" ;;\n");
     }
     out.append("      esac ;;\n  esac\n}\n\n");
   }

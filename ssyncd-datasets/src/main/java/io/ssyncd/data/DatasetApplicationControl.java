@@ -15,5 +15,5 @@ public interface DatasetApplicationControl {
    * Signals that the named dataset has become writable on this member after an election, so the
    * applications that write to it may start.
    */
-  void onDatasetLive(String set);
+  void onDatasetBecameWritable(String datasetName);
 }

@@ -74,9 +74,9 @@ public interface DatasetDriver {
   /**
    * Takes a snapshot of the live dataset, even if it has been taken offline.
    *
-   * @return the approximate number of bytes changed since {@code base}; 0 only if nothing changed
+   * @return the approximate number of bytes changed since {@code baseSnapshot}; 0 only if nothing changed
    */
-  long takeSnapshot(GenerationName name, @Nullable GenerationName base) throws IOException;
+  long takeSnapshot(GenerationName name, @Nullable GenerationName baseSnapshot) throws IOException;
 
   /**
    * Makes the writable dataset inaccessible to applications. If its location holds data that ssyncd

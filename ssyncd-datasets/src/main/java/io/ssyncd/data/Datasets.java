@@ -20,23 +20,23 @@ public interface Datasets extends AutoCloseable {
    * Starts replicating a dataset. The data that applications use on this member becomes the first
    * snapshot. This member must be the leader.
    *
-   * @param set the dataset's name
+   * @param datasetName the dataset's name
    * @param restartIfAlreadyStarted whether to start over if the dataset is already replicated; the
    *     other members then keep their old replicas as separate copies for the operator
    */
-  Generation startReplication(String set, boolean restartIfAlreadyStarted) throws IOException;
+  Generation startReplication(String datasetName, boolean restartIfAlreadyStarted) throws IOException;
 
   /**
    * Makes the leader take a snapshot of the named dataset now, if the data has changed. Returns the
    * newest snapshot. May be called on any balancer.
    */
-  Generation takeSnapshot(String set) throws IOException;
+  Generation takeSnapshot(String datasetName) throws IOException;
 
   /**
    * Updates this member's replica of the named dataset to the newest snapshot now, and returns that
    * snapshot.
    */
-  Generation updateLocalReplica(String set) throws IOException;
+  Generation updateLocalReplica(String datasetName) throws IOException;
 
   /**
    * Destroys a preserved copy, which is conflicting data that ssyncd kept for the operator instead

@@ -42,7 +42,7 @@ public final class EditHistory {
         .keySet()
         .removeIf(path -> !localEntries.containsKey(path) && !installedEntries.containsKey(path));
     historyByPath.forEach(
-        (path, seen) -> trimHistoryThroughInstalledContent(installedEntries, path, seen));
+        (path, seen) -> forgetEditsUpToInstalledVersion(installedEntries, path, seen));
     for (TreeEntry entry : localEntries.values()) {
       if (ThreeWayMerge.hasSameContent(entry, installedEntries.get(entry.path()))) {
         historyByPath.remove(entry.path());
@@ -62,7 +62,7 @@ public final class EditHistory {
    * removes that entry and all older ones. A later version that restores one of the removed
    * contents then counts as a new change.
    */
-  private static void trimHistoryThroughInstalledContent(
+  private static void forgetEditsUpToInstalledVersion(
       Map<String, TreeEntry> installedEntries, String path, List<TreeEntry> observedEntries) {
     for (int at = observedEntries.size() - 1; at >= 0; at--) {
       if (ThreeWayMerge.hasSameContent(observedEntries.get(at), installedEntries.get(path))) {

@@ -56,7 +56,7 @@ public record FileSet(
   }
 
   /** Returns whether the given member holds a copy of this file set. */
-  public boolean isHeldBy(String member, boolean witness) {
-    return members.isEmpty() ? !witness : members.contains(member);
+  public boolean isHeldBy(String member, boolean isWitness) {
+    return members.isEmpty() ? !isWitness : members.contains(member);
   }
 }

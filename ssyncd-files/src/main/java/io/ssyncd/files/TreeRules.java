@@ -195,9 +195,9 @@ public final class TreeRules {
    * @param root the absolute path of the file set's directory, with which absolute targets must
    *     start
    */
-  public static boolean linkEscapesRoot(String root, String link, String target) {
+  public static boolean linkEscapesRoot(String root, String linkPath, String target) {
     String rest = target;
-    int up = link.split("/", -1).length - 1;
+    int up = linkPath.split("/", -1).length - 1;
     if (target.startsWith("/")) {
       if (!target.equals(root) && !target.startsWith(root + "/")) {
         return true;
@@ -245,10 +245,10 @@ public final class TreeRules {
     return 3 * text.length() > maxBytes && Bytes.utf8(text).length() > maxBytes;
   }
 
-  private static void rejectAsUnsafeUnless(boolean condition, String path, String text)
+  private static void rejectAsUnsafeUnless(boolean condition, String path, String problemDescription)
       throws RefusedException {
     if (!condition) {
-      throw new RefusedException(RefusalReason.UNSAFE, replaceControlCharacters(path) + " " + text);
+      throw new RefusedException(RefusalReason.UNSAFE, replaceControlCharacters(path) + " " + problemDescription);
     }
   }
 

@@ -80,7 +80,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void keepsLatestLocalEditWhenIncomingVersionContainsEarlierOne() {
+  void mergeDoesNotRevertFileToEarlierLocalEdit() {
     observe("a=0", "a=1");
     observe("a=0", "a=2");
     assertThat(merge("a=0", "a=2", "a=1")).isEqualTo(tree("a=2"));
@@ -88,7 +88,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void incomingVersionWinsIfItMatchesOnlyAnEditFromBeforeMergeBase() {
+  void mergeIgnoresLocalEditsOlderThanMergeBase() {
     observe("a=0", "a=1");
     observe("a=0", "a=2");
     observe("a=2", "a=3");

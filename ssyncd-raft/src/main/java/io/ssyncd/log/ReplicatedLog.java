@@ -152,7 +152,7 @@ public interface ReplicatedLog extends AutoCloseable {
    * Returns the time since another member last responded, or null if it has not responded since
    * this log started. Never blocks.
    */
-  default @Nullable Duration sinceLastContact(String member) {
+  default @Nullable Duration timeSinceLastContact(String member) {
     return null;
   }
 

@@ -152,7 +152,7 @@ public final class HostClock {
    * @param offsetsFromMonotonicClockMs how far each other member's wall clock is ahead of this
    *     host's monotonic clock, {@link #steadyMillis}
    */
-  public synchronized void setPeerClocks(Collection<Long> offsetsFromMonotonicClockMs) {
+  public synchronized void setPeerClockOffsets(Collection<Long> offsetsFromMonotonicClockMs) {
     long before = aheadOfClusterTimeMillis();
     peerClockOffsetsMs = List.copyOf(offsetsFromMonotonicClockMs);
     updateOffsetFromClusterTime();
@@ -175,7 +175,7 @@ public final class HostClock {
     long measured =
         peerClockOffsetsMs.isEmpty()
             ? -netBackwardStepMs()
-            : wallMinusMonotonicMs - medianWallMinusMonotonicMs();
+            : wallMinusMonotonicMs - medianWallClockOffsetOfMembersMs();
     // Update the offset between this host's clock and cluster time. An offset close to zero counts
     // as zero, and a small change of the offset is ignored, so that measurement jitter does not
     // shift record timestamps.
@@ -186,7 +186,7 @@ public final class HostClock {
     }
   }
 
-  private long medianWallMinusMonotonicMs() {
+  private long medianWallClockOffsetOfMembersMs() {
     List<Long> clocks = new ArrayList<>(peerClockOffsetsMs);
     clocks.add(wallMinusMonotonicMs);
     if (clocks.size() % 2 == 0) {

@@ -507,7 +507,7 @@ public final class SyncNode implements AutoCloseable {
    * point does an operator's {@code clear} command also empty this host's kernel tables. For tests.
    */
   boolean canApplyClearCommandsToKernel() {
-    return requireStarted().clears.isStartupReadBarrierComplete();
+    return requireStarted().clears.canDistinguishNewFromReplayedCommands();
   }
 
   /** Returns the counters of ingested batches and changes. For tests. */

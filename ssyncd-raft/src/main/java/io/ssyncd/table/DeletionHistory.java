@@ -34,32 +34,32 @@ final class DeletionHistory {
   /**
    * Records the deletions in an applied log entry, using the time at which the entry was proposed.
    */
-  void onEntryApplied(Entry entry, long proposedMs) {
+  void onEntryApplied(Entry entry, long proposedAtMs) {
     if (entry instanceof Entry.Batch batch) {
-      recordDeletions(batch.mutations(), DeletionOrigin.SOURCE, proposedMs);
+      recordDeletions(batch.mutations(), DeletionOrigin.SOURCE, proposedAtMs);
     } else if (entry instanceof Entry.Purge purge) {
-      recordDeletions(purge.deletes(), DeletionOrigin.OPERATOR, proposedMs);
+      recordDeletions(purge.deletes(), DeletionOrigin.OPERATOR, proposedAtMs);
     } else if (entry instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear clear
         && clear.kind().isProxy()) {
       recordDeletion(
-          clearedAtMsByFarm, clear.scope() == null ? ALL_FARMS : clear.scope().name(), proposedMs);
+          clearedAtMsByFarm, clear.scope() == null ? ALL_FARMS : clear.scope().name(), proposedAtMs);
     }
   }
 
   private void recordDeletions(
-      List<Mutation> mutations, DeletionOrigin deletedBy, long proposedMs) {
+      List<Mutation> mutations, DeletionOrigin deletedBy, long proposedAtMs) {
     for (Mutation mutation : mutations) {
       if (mutation instanceof Mutation.Delete delete
           && (deletedBy == DeletionOrigin.OPERATOR || !delete.key().kind().isProxy())) {
-        recordDeletion(deletedAtMsByKey, delete.key(), proposedMs);
+        recordDeletion(deletedAtMsByKey, delete.key(), proposedAtMs);
       }
     }
   }
 
-  private synchronized <K> void recordDeletion(Map<K, Long> times, K key, long proposedMs) {
+  private synchronized <K> void recordDeletion(Map<K, Long> times, K key, long proposedAtMs) {
     times.remove(key);
-    times.put(key, proposedMs);
+    times.put(key, proposedAtMs);
     if (times.size() > MAX_DELETIONS) {
       times.remove(times.keySet().iterator().next());
     }

@@ -54,7 +54,7 @@ public final class SavedTableWriter {
             countPoundAndXtRecentRecords(table, Kind::isProxy),
             countPoundAndXtRecentRecords(table, kind -> !kind.isProxy()),
             table.digest(),
-            countRecordsOfKindsBesidesHttpAndRecent(table));
+            countRecordsOfAdditionalKinds(table));
     SavedTableWriter writer = new SavedTableWriter(target);
     writer.writeHeader(saved);
     for (Map.Entry<Scope, List<SessionRecord>> each : table.records().entrySet()) {
@@ -68,16 +68,16 @@ public final class SavedTableWriter {
 
   /**
    * Counts the Pound sessions, the xt_recent entries or both, depending on which of these two
-   * record kinds {@code selected} accepts.
+   * record kinds {@code kindFilter} accepts.
    */
-  private static long countPoundAndXtRecentRecords(TableCopy table, Predicate<Kind> selected) {
+  private static long countPoundAndXtRecentRecords(TableCopy table, Predicate<Kind> kindFilter) {
     return Arrays.stream(Kind.values())
-        .filter(kind -> kind.isReadByAll() && selected.test(kind))
+        .filter(kind -> kind.isReadByAll() && kindFilter.test(kind))
         .mapToLong(table::count)
         .sum();
   }
 
-  private static SortedMap<Kind, Long> countRecordsOfKindsBesidesHttpAndRecent(TableCopy table) {
+  private static SortedMap<Kind, Long> countRecordsOfAdditionalKinds(TableCopy table) {
     SortedMap<Kind, Long> others = new TreeMap<>();
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll() && table.count(kind) > 0) {

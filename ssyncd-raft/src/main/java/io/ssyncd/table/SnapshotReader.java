@@ -74,12 +74,12 @@ final class SnapshotReader {
     if (readFlag("whether a member is currently replicating its local session changes")) {
       state.ingester = interner.name(from.readName("ingester"));
     }
-    readFarmsAndKindsInto("started feeds", state.startedFeeds);
-    readFarmsAndKindsInto("stopped feeds", state.stoppedFeeds);
+    readFeedListInto("started feeds", state.startedFeeds);
+    readFeedListInto("stopped feeds", state.stoppedFeeds);
     readRequestDeduplicationTable();
     readDigestCheckpoints();
     if (version > 1) {
-      readStagedRestore();
+      readUnfinishedBackupRestore();
     }
     readRecordsOfAllScopes(state.scopes);
     if (forms) {
@@ -140,7 +140,7 @@ final class SnapshotReader {
     return flag == 1;
   }
 
-  private void readFarmsAndKindsInto(String description, Collection<Feed> feeds)
+  private void readFeedListInto(String description, Collection<Feed> feeds)
       throws IOException {
     int count = from.readCount("number of " + description);
     for (int i = 0; i < count; i++) {
@@ -183,7 +183,7 @@ final class SnapshotReader {
     return count;
   }
 
-  private void readStagedRestore() throws IOException {
+  private void readUnfinishedBackupRestore() throws IOException {
     if (readFlag("whether a backup is being restored")) {
       UUID request = from.readUuid("restore");
       StagedRestore restoring = new StagedRestore(request, from.readLong("time of a restore"));
@@ -193,7 +193,7 @@ final class SnapshotReader {
     }
   }
 
-  private void readRecordsOfAllScopes(RecordsByScope to) throws IOException {
+  private void readRecordsOfAllScopes(ReplicatedRecordStore to) throws IOException {
     int count = from.readCount("number of scopes");
     for (int i = 0; i < count; i++) {
       Kind kind = Kind.ofCode(from.readU8("kind of a scope"));
@@ -205,7 +205,7 @@ final class SnapshotReader {
     }
   }
 
-  private void readRecords(Scope scope, RecordsByScope to) throws IOException {
+  private void readRecords(Scope scope, ReplicatedRecordStore to) throws IOException {
     int count = from.readCount("number of records of " + scope);
     if (count == 0) {
       throw from.corruptionError(

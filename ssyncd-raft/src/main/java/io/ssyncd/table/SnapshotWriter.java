@@ -61,7 +61,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     for (List<PackedRecordList> scopes : records) {
       out.writeInt(scopes.size());
       for (PackedRecordList scope : scopes) {
-        writeRecordsOfScope(scope, out);
+        writeRecordList(scope, out);
       }
     }
     if (hasOptionalFormats) {
@@ -91,11 +91,11 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     if (ingester != null) {
       writeName(ingester);
     }
-    writeFeeds(state.startedFeeds);
-    writeFeeds(state.stoppedFeeds);
+    writeFeedList(state.startedFeeds);
+    writeFeedList(state.stoppedFeeds);
     writeRequestDeduplicationTable(state.requests.resultsByRequestId());
     writeDigestCheckpoints(state.digestCheckpoints);
-    writeStagedRestore(state.restoring);
+    writeUnfinishedBackupRestore(state.restoring);
     records.add(state.scopes.records());
   }
 
@@ -109,7 +109,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
   }
 
-  private void writeFeeds(Collection<Feed> feeds) throws IOException {
+  private void writeFeedList(Collection<Feed> feeds) throws IOException {
     to.writeInt(feeds.size());
     for (Feed feed : feeds) {
       to.writeByte(feed.kind().code());
@@ -136,7 +136,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
   }
 
-  private void writeStagedRestore(@Nullable StagedRestore restoring) throws IOException {
+  private void writeUnfinishedBackupRestore(@Nullable StagedRestore restoring) throws IOException {
     to.writeByte(restoring == null ? 0 : 1);
     if (restoring != null) {
       writeUuid(restoring.requestId());
@@ -146,20 +146,20 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
   }
 
-  private static void writeRecordsOfScope(PackedRecordList scope, DataOutputStream to)
+  private static void writeRecordList(PackedRecordList recordList, DataOutputStream to)
       throws IOException {
-    to.writeByte(scope.scope().kind().code());
-    writeName(scope.scope().name(), to);
-    to.writeInt(scope.size());
-    long seed = TableDigest.hashSeedFor(scope.scope());
+    to.writeByte(recordList.scope().kind().code());
+    writeName(recordList.scope().name(), to);
+    to.writeInt(recordList.size());
+    long seed = TableDigest.hashSeedFor(recordList.scope());
     long sum = 0;
-    PackedView.Cursor each = scope.encodedCursor();
+    PackedView.Cursor each = recordList.encodedCursor();
     while (each.next()) {
       to.writeShort(each.length());
       to.write(each.bytes(), each.offset(), each.length());
       sum += TableDigest.hash(seed, each.bytes(), each.offset(), each.length());
     }
-    verifyWrittenRecordsMatchDigest(scope, sum);
+    verifyWrittenRecordsMatchDigest(recordList, sum);
   }
 
   /**
@@ -167,16 +167,16 @@ final class SnapshotWriter implements StateMachine.Snapshot {
    * mismatch must not be stored, because no member could load it and the log entries that it
    * replaces would be deleted.
    */
-  private static void verifyWrittenRecordsMatchDigest(PackedRecordList scope, long writtenHashSum)
+  private static void verifyWrittenRecordsMatchDigest(PackedRecordList recordList, long writtenHashSum)
       throws IOException {
-    if (writtenHashSum != scope.sumOfRecordHashes()) {
+    if (writtenHashSum != recordList.sumOfRecordHashes()) {
       throw new IOException(
           "the records of "
-              + scope.scope()
+              + recordList.scope()
               + " have the digest "
               + TableDigest.toHex(writtenHashSum)
               + " instead of the expected "
-              + TableDigest.toHex(scope.sumOfRecordHashes())
+              + TableDigest.toHex(recordList.sumOfRecordHashes())
               + "; the cause is memory corruption on this member or a bug in ssyncd");
     }
   }

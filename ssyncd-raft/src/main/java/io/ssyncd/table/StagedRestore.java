@@ -14,7 +14,7 @@ import java.util.UUID;
 final class StagedRestore {
   private final UUID request;
   private final long savedAtMs;
-  final RecordsByScope scopes = new RecordsByScope();
+  final ReplicatedRecordStore scopes = new ReplicatedRecordStore();
   int parts;
 
   StagedRestore(UUID request, long savedAtMs) {
@@ -58,7 +58,7 @@ final class StagedRestore {
    * Returns the restored records, merged with the live records that were used after the backup was
    * saved. Those live records win because they belong to active clients.
    */
-  RecordsByScope mergeWithLiveRecords(RecordsByScope live) {
+  ReplicatedRecordStore mergeWithLiveRecords(ReplicatedRecordStore live) {
     live.records().forEach(records -> records.forEach(this::keepLiveRecordIfNewerThanBackup));
     return scopes;
   }

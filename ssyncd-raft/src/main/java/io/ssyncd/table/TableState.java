@@ -44,7 +44,7 @@ final class TableState {
    */
   @Nullable MarkedScopes lastCheckpointSummary;
 
-  RecordsByScope scopes = new RecordsByScope();
+  ReplicatedRecordStore scopes = new ReplicatedRecordStore();
 
   /**
    * The records received so far while a backup is being restored, or null if no restore is in

@@ -134,7 +134,7 @@ class EntryCodecTest {
 
   @ParameterizedTest
   @MethodSource("samples")
-  void everyTruncationIsMalformed(Entry entry) {
+  void rejectsEntryTruncatedAtAnyOffset(Entry entry) {
     byte[] bytes = EntryCodec.encode(entry);
     for (int length = 0; length < bytes.length; length++) {
       byte[] cut = Arrays.copyOf(bytes, length);

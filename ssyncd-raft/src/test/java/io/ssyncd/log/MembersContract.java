@@ -60,7 +60,7 @@ public abstract class MembersContract {
   }
 
   @Test
-  void newMemberWithOneSeedCatchesUpAndBecomesVoter() throws Exception {
+  void newMemberThatKnowsOnlyOnePeerCatchesUpAndBecomesVoter() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       proposeMany(cluster, "before ", 50);
       LogConfig newcomer = cluster.newMemberConfig("m4", "m2");

@@ -193,7 +193,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void closedLeaderBecomesInactiveAndAnotherMemberLeads() throws Exception {
+  void anotherMemberTakesOverWhenLeaderShutsDown() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node old = cluster.leader();
       old.propose("one");

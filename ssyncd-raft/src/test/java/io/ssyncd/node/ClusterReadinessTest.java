@@ -157,7 +157,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void anElectedMemberWithoutKernelRulesHandsOver() throws Exception {
+  void newLeaderHandsOverIfItLacksFirewallRules() throws Exception {
     start();
     cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;
     awaitReadinessOnAllMembers("b", "recent", NO_RULES::equals);
@@ -227,7 +227,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void memberWithRecordKindDisabledIsNotReady() throws Exception {
+  void memberIsNotReadyIfPoundReplicationIsDisabledOnlyOnIt() throws Exception {
     start("a", List.of(F1));
     start("b", List.of(F1));
     start("c", List.of(Feed.RECENT));

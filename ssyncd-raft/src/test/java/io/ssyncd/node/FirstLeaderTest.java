@@ -87,7 +87,7 @@ class FirstLeaderTest {
 
   @Test
   @Tag("long")
-  void vipHolderKeepsVipAndIngestsFirstInNewCluster() throws Exception {
+  void vipHolderKeepsVipAndBecomesLeaderOfNewCluster() throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
     assertThat(cluster.readTrackValue("a")).as("before there is a majority").isEqualTo("50");

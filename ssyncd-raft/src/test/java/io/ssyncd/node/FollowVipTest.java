@@ -57,7 +57,7 @@ class FollowVipTest {
   }
 
   @Test
-  void theNodeThatKeepalivedMakesMasterLeads() throws Exception {
+  void memberInVrrpMasterStateBecomesLeader() throws Exception {
     startWithNotifyFifos();
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
@@ -92,7 +92,7 @@ class FollowVipTest {
   }
 
   @Test
-  void leaderInVrrpFaultStopsIngestingAndNextVrrpMasterBecomesLeader() throws Exception {
+  void leadershipMovesFromMemberInVrrpFaultToNewVrrpMaster() throws Exception {
     startWithNotifyFifos();
     sendKeepalivedState("a", "MASTER");
     cluster.electAndAwaitIngest("a");
@@ -104,7 +104,7 @@ class FollowVipTest {
   }
 
   @Test
-  void holdDownStopsLeadershipFromFollowingFlappingVip() throws Exception {
+  void leadershipStopsFollowingFlappingVip() throws Exception {
     cluster.holdDown = Duration.ofMinutes(5);
     startWithNotifyFifos();
     sendKeepalivedState("a", "MASTER");

@@ -78,7 +78,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void standbySyncWritesIngestedRecordsAutomatically() throws Exception {
+  void followersWriteReplicatedRecordsToPoundAndKernel() throws Exception {
     startWithLeaderA();
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     recentEndpoint("a").putRecord(entry("T", 1, 5));

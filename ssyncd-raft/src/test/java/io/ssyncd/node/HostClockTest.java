@@ -79,7 +79,7 @@ class HostClockTest {
     long rightMs = clock.millis();
     for (List<Long> peers :
         List.of(List.of(wallOffsetMs), List.of(wallOffsetMs, wallOffsetMs + 40))) {
-      clock.setPeerClocks(peers);
+      clock.setPeerClockOffsets(peers);
       for (long stepMs : new long[] {HOUR, -2 * HOUR, HOUR}) {
         wallOffsetMs += stepMs;
         assertThat(clock.clusterTimeMillis()).as("%d peers", peers.size()).isEqualTo(rightMs);
@@ -90,15 +90,15 @@ class HostClockTest {
 
   @Test
   void clusterTimeIsUnaffectedWhenOnlyOnePeerClockJumps() {
-    clock.setPeerClocks(List.of(wallOffsetMs + HOUR));
+    clock.setPeerClockOffsets(List.of(wallOffsetMs + HOUR));
     assertThat(clock.aheadOfClusterTimeMillis()).isZero();
-    clock.setPeerClocks(List.of(wallOffsetMs + HOUR, wallOffsetMs));
+    clock.setPeerClockOffsets(List.of(wallOffsetMs + HOUR, wallOffsetMs));
     assertThat(clock.aheadOfClusterTimeMillis()).isZero();
   }
 
   @Test
   void clusterTimeFollowsPeerClocksWhileLocalClockIsWrongSinceStartup() {
-    clock.setPeerClocks(List.of(wallOffsetMs + HOUR, wallOffsetMs + HOUR));
+    clock.setPeerClockOffsets(List.of(wallOffsetMs + HOUR, wallOffsetMs + HOUR));
     assertThat(clock.aheadOfClusterTimeMillis()).isEqualTo(-HOUR);
     assertThat(clock.wasSetForwardWithin(1000)).as("cluster time stepped forward").isTrue();
 
@@ -110,9 +110,9 @@ class HostClockTest {
   void localClockErrorIsStableDespiteJitterInPeerClockMeasurements() {
     long rightMs = wallOffsetMs;
     wallOffsetMs += HOUR + 500;
-    clock.setPeerClocks(List.of(rightMs + 20, rightMs + 20));
+    clock.setPeerClockOffsets(List.of(rightMs + 20, rightMs + 20));
     long error = clock.aheadOfClusterTimeMillis();
-    clock.setPeerClocks(List.of(rightMs - 20, rightMs - 20));
+    clock.setPeerClockOffsets(List.of(rightMs - 20, rightMs - 20));
     assertThat(clock.aheadOfClusterTimeMillis()).isEqualTo(error).isEqualTo(HOUR);
   }
 

@@ -158,7 +158,7 @@ class IngestTest {
   }
 
   @Test
-  void randomChangesConvergeOnAllMembers() throws Exception {
+  void membersConvergeAfterRandomSessionChanges() throws Exception {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     ScriptedEndpoint pound = startLeaderAndGetPound();

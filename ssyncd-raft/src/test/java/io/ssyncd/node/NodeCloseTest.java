@@ -140,7 +140,7 @@ class NodeCloseTest {
   }
 
   @Test
-  void aSecondNodeOnADirectoryIsRefused() throws Exception {
+  void startFailsIfDataDirectoryIsAlreadyInUse() throws Exception {
     cluster.startAll();
     SyncNode second = new SyncNode(cluster.config("a"), cluster.log.log("a"), java.util.List.of());
     assertThatExceptionOfType(LogRefusedException.class)

@@ -64,7 +64,7 @@ class OperatorTest {
   }
 
   @Test
-  void manualWriteOnFollowerRestoresRecordsAndReportsCounts() throws Exception {
+  void writeCommandFillsFollowersPoundAndReportsSessionCounts() throws Exception {
     startLeaderWithTwoSessions();
     WriteReport report = write("b", EnumSet.allOf(Kind.class), null);
     assertThat(report.result()).isEqualTo(Result.OK);
@@ -106,7 +106,7 @@ class OperatorTest {
   }
 
   @Test
-  void manualWriteReportsPartialResultIfSomeRecordsCannotBeWritten() throws Exception {
+  void writeCommandReportsPartialResultIfSomeRecordsFail() throws Exception {
     startLeaderWithTwoSessions();
     cluster.farmEndpoint("b").refusals = 1;
     assertThat(write("b", Set.of(Kind.HTTP), null).result()).isEqualTo(Result.PARTIAL);
@@ -192,7 +192,7 @@ class OperatorTest {
   }
 
   @Test
-  void writeWithoutQuorumReportsPartialResultIfRestartLostLogEntries() throws Exception {
+  void writeCommandReportsPartialResultIfLocalReplicaLacksLogEntries() throws Exception {
     startLeaderWithTwoSessions();
     long held = cluster.node("b").table().appliedIndex();
     List.of("a", "c", "b").forEach(cluster::stop);
@@ -208,7 +208,7 @@ class OperatorTest {
   }
 
   @Test
-  void manualWriteStopsOnLeadershipLossAndReportsProgress() throws Exception {
+  void writeCommandStopsOnLeadershipLossAndReportsRecordsWritten() throws Exception {
     startLeaderWithTwoSessions();
     CountDownLatch gate = new CountDownLatch(1);
     cluster.farmEndpoint("a").midWriteGate = gate;
@@ -232,7 +232,7 @@ class OperatorTest {
   }
 
   @Test
-  void newLeadersRestoreWaitsForRunningManualRestore() throws Exception {
+  void newLeaderRestoresSessionsOnlyAfterRunningWriteCommandEnds() throws Exception {
     startLeaderWithTwoSessions();
     CountDownLatch gate = new CountDownLatch(1);
     cluster.farmEndpoint("b").gate = gate;
@@ -352,7 +352,7 @@ class OperatorTest {
   }
 
   @Test
-  void clearRemovesSessionsFromProxyOfEveryMember() throws Exception {
+  void clearCommandRemovesSessionsFromProxyOfEveryMember() throws Exception {
     startLeaderWithTwoSessions();
     write("b", Set.of(Kind.HTTP), null);
 
@@ -387,7 +387,7 @@ class OperatorTest {
   }
 
   @Test
-  void failedClearWarnsUntilItSucceeds() throws Exception {
+  void memberWarnsAboutFailedClearCommandUntilRetrySucceeds() throws Exception {
     startLeaderWithTwoSessions();
     cluster.farmEndpoint("b").unreachable = true;
 

@@ -17,7 +17,7 @@ class OverflowTest {
   @TempDir Path directory;
 
   @Test
-  void ingestQueueOverflowTriggersResyncWithoutLoss() throws Exception {
+  void leaderRereadsAllSessionsFromPoundAfterQueueOverflows() throws Exception {
     int sessions = FeedIntake.MAX_KEYS + 20_000;
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
       cluster.startAll();

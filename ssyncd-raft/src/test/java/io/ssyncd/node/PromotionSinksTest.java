@@ -67,7 +67,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void leaderDoesNotReplicateAfterTimeoutIfNoFarmIsRestored() throws Exception {
+  void leaderDoesNotReplicateIfRestoreOfEveryFarmTimesOut() throws Exception {
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();
     setPoundUnreachableOnAllMembers(true);
@@ -78,7 +78,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void leaderWithOneFailedFarmPausesReplicationWithoutQuorum() throws Exception {
+  void quorumLossPausesReplicationEvenIfOneFarmIsNotYetRestored() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();
@@ -93,7 +93,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void slowPoundDelaysXtRecentRestoreOnlyUntilDeadline() throws Exception {
+  void leaderRestoresXtRecentEvenIfWriteToPoundHangs() throws Exception {
     cluster.feeds = List.of(F1, F2, Feed.RECENT);
     cluster.deadline = Duration.ofMillis(300);
     CountDownLatch gate = new CountDownLatch(1);

@@ -61,7 +61,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void aLateBatchOfADeposedLeaderChangesNothing() throws Exception {
+  void membersIgnoreDelayedProposalOfDeposedLeader() throws Exception {
     startWithSessionsOnLeaderA(1);
     cluster.log.holdProposals("a");
     cluster.farmEndpoint("a").putRecord(session("late", 2_000));
@@ -179,7 +179,7 @@ class PromotionTest extends PromotionFixture {
    * election timeout.
    */
   @Test
-  void leaderStopsIngestingWithinOneTimerTickOfQuorumLoss() throws Exception {
+  void leaderStopsReplicatingWithinOneTimerTickOfQuorumLoss() throws Exception {
     startWithSessionsOnLeaderA(1);
     List<Boolean> ingesting = new CopyOnWriteArrayList<>();
     cluster.logs.get("a").onStatus =
@@ -212,7 +212,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void rapidRoleChangesNeverStartIngestTwice() throws Exception {
+  void rapidLeaderChangesNeverStartReplicationTwiceOnOneMember() throws Exception {
     cluster.startAll();
     for (int i = 0; i < 40; i++) {
       cluster.log.elect("a");
@@ -320,7 +320,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderKeepsReplicatingAfterBatchItNeverSentCommits() throws Exception {
+  void leaderKeepsReplicatingIfUnexpectedBatchCommitsInItsName() throws Exception {
     startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.commit(
@@ -333,7 +333,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderResumesReplicatingAfterFollowerAnnouncesLeadership() throws Exception {
+  void leaderResumesReplicatingIfFollowersLeadershipClaimCommits() throws Exception {
     startWithSessionsOnLeaderA(1);
     cluster.log.commit(EntryCodec.encode(new Entry.Open("b", UUID.randomUUID())));
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("start") == 2);
@@ -344,7 +344,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void allowsOnlyValidStateTransitions() {
+  void allowsOnlyValidTransitionsBetweenNodeStates() {
     for (NodeState from : NodeState.values()) {
       for (NodeState to : NodeState.values()) {
         boolean forward = to.ordinal() == from.ordinal() + 1 && from != NodeState.INGESTING;

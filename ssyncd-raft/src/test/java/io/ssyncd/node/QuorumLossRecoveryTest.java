@@ -90,7 +90,7 @@ class QuorumLossRecoveryTest {
   }
 
   @Test
-  void formerVipHolderDoesNotRequestLeadership() throws Exception {
+  void memberThatServedWithoutQuorumStaysFollowerAfterLosingVip() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");

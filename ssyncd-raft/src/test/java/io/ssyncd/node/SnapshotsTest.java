@@ -65,7 +65,7 @@ class SnapshotsTest {
   }
 
   @Test
-  void restoringBackupRefillsAllMembersAndLeadersPoundAfterClear() throws Exception {
+  void restoringBackupReturnsClearedSessionsToMembersAndLeadersPound() throws Exception {
     byte[] file = save("b");
     cluster.node("b").execute(new Entry.Operation.Clear(Kind.HTTP, null)).join();
     cluster.awaitSessionCountOnAll(0);
@@ -87,7 +87,7 @@ class SnapshotsTest {
   }
 
   @Test
-  void restoreKeepsSessionsUsedAfterTheSnapshotWasSaved() throws Exception {
+  void restoringBackupKeepsSessionsUsedSinceItWasSaved() throws Exception {
     byte[] file = save("a");
     cluster.farmEndpoint("a").putRecord(session("old", 3));
     cluster.farmEndpoint("a").putRecord(session("new", System.currentTimeMillis() + 60_000));
@@ -101,7 +101,7 @@ class SnapshotsTest {
   }
 
   @Test
-  void lostResponsesDoNotApplyARestoreTwice() throws Exception {
+  void backupIsRestoredOnceDespiteLostResponses() throws Exception {
     byte[] file = save("a");
     cluster.log.dropResponses("b", 2);
     cluster.log.loseProposals("b", 1);
@@ -111,7 +111,7 @@ class SnapshotsTest {
   }
 
   @Test
-  void restoreFromTruncatedFileChangesNothing() throws Exception {
+  void restoringTruncatedBackupChangesNothing() throws Exception {
     byte[] file = save("a");
     String before = cluster.node("a").table().digest(Scope.farm("f1"));
     byte[] cut = Arrays.copyOf(file, file.length - 3);
@@ -125,7 +125,7 @@ class SnapshotsTest {
   }
 
   @Test
-  void interruptedRestoreRaisesAWarningAndCanBeAbandonedOrRepeated() throws Exception {
+  void interruptedBackupRestoreWarnsUntilAbandonedOrRepeated() throws Exception {
     byte[] file = save("a");
     Entry begin = new Entry.Restore(UUID.randomUUID(), new Entry.RestoreStep.Begin(1));
     long unused = cluster.log.commit(EntryCodec.encode(begin));

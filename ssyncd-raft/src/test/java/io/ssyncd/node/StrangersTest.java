@@ -94,7 +94,7 @@ public class StrangersTest {
   }
 
   @Test
-  void checksSymlinkDirectoryAndRejectsSymlinksOfOtherUsers() throws IOException {
+  void reportsSymlinkInWorldWritableDirectoryOrOwnedByAnotherUser() throws IOException {
     Path open = Files.createDirectory(dir.resolve("open"));
     Path link = Files.createSymbolicLink(open.resolve("link"), Files.createFile(dir.resolve("f")));
     assertThat(Strangers.link(link)).isEmpty();

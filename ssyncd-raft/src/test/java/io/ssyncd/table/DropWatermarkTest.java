@@ -50,7 +50,7 @@ class DropWatermarkTest {
   }
 
   @Test
-  void recognisesSessionsOlderThanPurgeAfterSnapshotLoad() throws IOException {
+  void timeOfLastPurgeSurvivesSnapshotRoundTrip() throws IOException {
     watermark(Kind.HTTP, SHOP, AT_MS);
 
     SessionTable restarted = fromSnapshot();
@@ -61,7 +61,7 @@ class DropWatermarkTest {
   }
 
   @Test
-  void replicatedSessionIsNotMistakenForPurgedSession() {
+  void sessionStillInReplicatedStateDoesNotCountAsPurged() {
     apply(new Entry.Open("lb1", UUID.randomUUID()));
     apply(new Entry.Batch("lb1", index, 1, List.of(new Mutation.Put(session("shop", AT_MS - 9)))));
     watermark(Kind.HTTP, SHOP, AT_MS);

@@ -150,7 +150,7 @@ class OtherKindsTest {
   }
 
   @Test
-  void encodedCommandDeclaresCustomRecordKindInLogEntryHeader() throws Exception {
+  void logEntryHeaderNamesCustomRecordKindUsedByCommand() throws Exception {
     Feed feed = new Feed(Kind.CUSTOM, Feed.ALL_TABLES);
     for (Entry.Operation operation :
         List.of(

@@ -81,7 +81,7 @@ class RestoreTest {
   }
 
   @Test
-  void backupRestoreKeepsLiveRecordsOnlyIfUsedAfterBackupWasTaken() {
+  void restoringBackupKeepsOnlyExistingRecordsUsedSinceTheBackup() {
     putSessions(session("same", SAVED + 1), session("older", SAVED), session("new", SAVED + 2));
     fixture.apply(new Mutation.Put(entry(1, 5, SAVED + 1, 7)), new Mutation.Put(entry(2, 5, 6)));
     HttpSession same = session("same", SAVED - 1);
@@ -97,7 +97,7 @@ class RestoreTest {
   }
 
   @Test
-  void batchesInFlightDuringARestoreAreRejectedAsStale() {
+  void rejectsBatchesThatWereInFlightDuringBackupRestore() {
     putSessions(session("a", 1));
     applyStep(new RestoreStep.Begin(SAVED));
     applyStep(end(0));
@@ -118,7 +118,7 @@ class RestoreTest {
   }
 
   @Test
-  void detectsDuplicateAndOutOfOrderRestoreSteps() {
+  void detectsDuplicateAndOutOfOrderLogEntriesOfBackupRestore() {
     HttpSession one = session("one", 10);
     assertThat(applyStep(part(1, one))).as("without a begin").isEqualTo(Outcome.STALE_EPOCH);
     applyStep(new RestoreStep.Begin(SAVED));

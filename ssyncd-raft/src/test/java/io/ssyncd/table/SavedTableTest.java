@@ -95,7 +95,7 @@ class SavedTableTest {
   }
 
   @Test
-  void reportsCorruptionNearItsOffset() throws Exception {
+  void errorGivesApproximateOffsetOfCorruptByte() throws Exception {
     byte[] file = saveRandomRecords(6_000);
     file[file.length / 2] ^= 1;
     assertThatThrownBy(() -> read(file))

@@ -55,7 +55,7 @@ class SessionTableTest {
   }
 
   @Test
-  void leadersBatchesAreAppliedInOrder() {
+  void appliesBatchesFromTheLeaderInOrder() {
     openEpoch("lb1");
     assertThat(apply(batch("lb1", 11, 1, "a", "b"))).isEqualTo(Outcome.APPLIED);
     assertThat(apply(batch("lb1", 11, 2, "c"))).isEqualTo(Outcome.APPLIED);
@@ -72,7 +72,7 @@ class SessionTableTest {
   }
 
   @Test
-  void countsSessionsByServiceAndKeepsReturnedListsUnchanged() {
+  void countsSessionsPerService() {
     openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a", "b"));
     HttpSession other =
@@ -210,7 +210,7 @@ class SessionTableTest {
   }
 
   @Test
-  void purgeDeletesSessionEvenAfterLeaderChange() {
+  void purgeCommandDeletesSessionEvenAfterLeaderChange() {
     openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a"));
     String key = table.records(Scope.farm("f1")).get(0).key().toString();

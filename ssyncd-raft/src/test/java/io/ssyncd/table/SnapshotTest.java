@@ -189,7 +189,7 @@ class SnapshotTest {
   }
 
   @Test
-  void corruptCountsCauseNoLargeAllocation() {
+  void corruptLengthFieldsDoNotCauseLargeAllocations() {
     byte[] snapshot = fixture.snapshot();
     int counts = 8 + 2 + 3 * 8 + 1 + 4;
     for (int at = counts; at + 4 < snapshot.length; at++) {

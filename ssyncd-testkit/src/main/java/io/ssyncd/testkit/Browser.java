@@ -174,14 +174,14 @@ public final class Browser implements AutoCloseable {
   }
 
   /** Saves a PNG screenshot of the top of the page, down to the given height in pixels. */
-  public void saveScreenshot(Path to, int height) {
+  public void saveScreenshot(Path to, int heightPixels) {
     ObjectNode parameters = jsonObject("format", "png").put("captureBeyondViewport", true);
     parameters
         .putObject("clip")
         .put("x", 0)
         .put("y", 0)
         .put("width", evaluate("innerWidth").asInt())
-        .put("height", height)
+        .put("height", heightPixels)
         .put("scale", 1);
     String picture = callDevToolsMethod("Page.captureScreenshot", parameters).path("data").asText();
     try {
@@ -208,7 +208,7 @@ public final class Browser implements AutoCloseable {
       process.getOutputStream().flush();
       JsonNode response = readMessage();
       while (response.path("id").asInt() != calls) {
-        recordPageError(response);
+        recordIfPageError(response);
         response = readMessage();
       }
       if (response.has("error")) {
@@ -235,7 +235,7 @@ public final class Browser implements AutoCloseable {
    * Records script exceptions and console entries. Network errors are ignored, because an
    * unreachable daemon is not a fault of the page.
    */
-  private void recordPageError(JsonNode event) {
+  private void recordIfPageError(JsonNode event) {
     boolean isPageError =
         switch (event.path("method").asText()) {
           case "Runtime.exceptionThrown" -> true;

@@ -13,7 +13,7 @@ import java.util.List;
  * A test network with one namespace for a balancer and one for its clients, joined by a veth pair.
  * Connection tracking is enabled on the balancer. Clients have the addresses 10.214.1.1 and
  * upwards. One long-running process sends for all of them, so a packet leaves within a millisecond.
- * Requires root; see {@link NetworkNamespace#isPermitted}.
+ * Requires root; see {@link NetworkNamespace#isRunningAsRoot}.
  */
 public final class ClientNetwork implements AutoCloseable {
   /** Maximum number of clients in the test network. */
@@ -61,8 +61,8 @@ public final class ClientNetwork implements AutoCloseable {
       // destination address.
       clientCommands.add("route add " + SERVICES + i + "/32 dev eth0 src " + CLIENTS + i);
     }
-    runIpBatch(balancer, balancerCommands);
-    runIpBatch(clients, clientCommands);
+    runIpCommands(balancer, balancerCommands);
+    runIpCommands(clients, clientCommands);
     balancer.run("iptables-legacy", "-w", "-A", "INPUT", "-m", "conntrack", "--ctstate", "NEW");
     Process sender =
         new ProcessBuilder(
@@ -79,7 +79,7 @@ public final class ClientNetwork implements AutoCloseable {
     return new ClientNetwork(balancer, clients, sender);
   }
 
-  private static void runIpBatch(NetworkNamespace namespace, List<String> commands)
+  private static void runIpCommands(NetworkNamespace namespace, List<String> commands)
       throws IOException, InterruptedException {
     Path batch = Files.createTempFile("ssyncd-ip", ".batch");
     try {

@@ -62,8 +62,8 @@ public final class ClusterSpec {
   /**
    * Sets the members listed in one member's configuration file. By default all members are listed.
    */
-  public ClusterSpec setMemberListInConfigOf(String configOwner, String... listedMembers) {
-    configuredMembers.put(configOwner, List.of(listedMembers));
+  public ClusterSpec setMembersListedInConfigFile(String memberToConfigure, String... listedMembers) {
+    configuredMembers.put(memberToConfigure, List.of(listedMembers));
     return this;
   }
 

@@ -94,7 +94,7 @@ public final class ControlCall {
         }
         selector.select(left);
         selector.selectedKeys().clear();
-        int read = readOrWriteOnce(channel, out, in, response.size() > 0);
+        int read = readResponseOrWriteRequest(channel, out, in, response.size() > 0);
         if (read < 0) {
           return response.toByteArray();
         }
@@ -112,13 +112,13 @@ public final class ControlCall {
    *
    * @return the number of bytes read, or -1 at the end of the stream
    */
-  private static int readOrWriteOnce(
-      SocketChannel channel, ByteBuffer out, ByteBuffer in, boolean responseStarted)
+  private static int readResponseOrWriteRequest(
+      SocketChannel channel, ByteBuffer request, ByteBuffer response, boolean responseStarted)
       throws IOException {
     try {
-      int read = channel.read(in);
-      if (read == 0 && out.hasRemaining()) {
-        channel.write(out);
+      int read = channel.read(response);
+      if (read == 0 && request.hasRemaining()) {
+        channel.write(request);
       }
       return read;
     } catch (SocketException hungUp) {

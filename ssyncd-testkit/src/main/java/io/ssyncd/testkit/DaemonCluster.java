@@ -70,7 +70,7 @@ public final class DaemonCluster implements AutoCloseable {
           Optional.of(files.clockOffsetFile())
               .filter(any -> spec.movableClocks)
               .map(MovableClock::create);
-      Map<String, String> clockEnvironment = clock.map(MovableClock::environment).orElse(Map.of());
+      Map<String, String> clockEnvironment = clock.map(MovableClock::environmentVariables).orElse(Map.of());
       Map<String, MemberPound> pounds = new TreeMap<>();
       spec.farms.forEach(
           (farm, what) ->
@@ -92,7 +92,7 @@ public final class DaemonCluster implements AutoCloseable {
 
   private static void makeCertificates(ClusterSpec spec) {
     List<String> command = new ArrayList<>();
-    command.add(Distribution.currentBuild().ssyncd().toString());
+    command.add(Distribution.currentBuild().ssyncdPath().toString());
     command.addAll(List.of("tls", "init", "--cluster", "test"));
     command.addAll(List.of("--dir", MemberFiles.certificateDirectory(spec).toString()));
     spec.names.forEach(name -> command.addAll(List.of("--member", name)));
@@ -205,7 +205,7 @@ public final class DaemonCluster implements AutoCloseable {
    * (state INGESTING). Returns the leader.
    */
   public DaemonMember awaitLeader() {
-    return await("a leader that ingests, known to all", this::agreedLeader);
+    return await("a leader that ingests, known to all", this::findLeaderAgreedByAllMembers);
   }
 
   /** Waits for a leader and returns the other running members. */
@@ -214,7 +214,7 @@ public final class DaemonCluster implements AutoCloseable {
     return runningMembers().stream().filter(member -> member != leader).toList();
   }
 
-  private Optional<DaemonMember> agreedLeader() {
+  private Optional<DaemonMember> findLeaderAgreedByAllMembers() {
     List<JsonNode> statuses = statuses();
     Set<String> leaders =
         statuses.stream().map(s -> s.path("leader").asText("")).collect(Collectors.toSet());
@@ -243,7 +243,7 @@ public final class DaemonCluster implements AutoCloseable {
    * Waits until all running members have identical state with the given number of sessions for the
    * farm.
    */
-  public JsonNode awaitSessions(String farm, int count) {
+  public JsonNode awaitSessionCount(String farm, int count) {
     return awaitRecordCount("http", farm, count);
   }
 
@@ -251,12 +251,12 @@ public final class DaemonCluster implements AutoCloseable {
    * Waits until all running members have identical state with the given number of records in one
    * farm, table or map.
    */
-  public JsonNode awaitRecordCount(String kind, String scope, int count) {
+  public JsonNode awaitRecordCount(String recordKind, String farmTableOrMap, int count) {
     return await(
-        count + " records of " + kind + " " + scope + " in all equal tables",
+        count + " records of " + recordKind + " " + farmTableOrMap + " in all equal tables",
         () ->
             firstStatusIfAllMembersHaveSameState(statuses())
-                .filter(s -> s.path("sessions").path(kind).path(scope).asInt() == count));
+                .filter(s -> s.path("sessions").path(recordKind).path(farmTableOrMap).asInt() == count));
   }
 
   private Optional<JsonNode> firstStatusIfAllMembersHaveSameState(List<JsonNode> statuses) {

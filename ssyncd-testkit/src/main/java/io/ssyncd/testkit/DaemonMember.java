@@ -76,8 +76,8 @@ public final class DaemonMember implements AutoCloseable {
   }
 
   /** Returns the path of the track file that the daemon writes for keepalived. */
-  public Path trackFile() {
-    return files.trackFile();
+  public Path keepalivedTrackFile() {
+    return files.keepalivedTrackFile();
   }
 
   /** Returns the session socket path of the farm's Pound, whether or not Pound is running. */
@@ -112,7 +112,7 @@ public final class DaemonMember implements AutoCloseable {
    * Selects the ssyncd distribution for this member; the default is the current build. It applies
    * to ssyncdctl immediately and to the daemon from its next start.
    */
-  public void install(Distribution distribution) {
+  public void useDistribution(Distribution distribution) {
     installed = distribution;
   }
 
@@ -181,7 +181,7 @@ public final class DaemonMember implements AutoCloseable {
   /** Runs {@code ssyncdctl} with the given arguments on the member's host. */
   public ExternalCommand.Result runCtl(String... args) {
     List<String> command = new ArrayList<>(host.commandPrefix());
-    command.add(installedDistribution().ssyncdctl().toString());
+    command.add(installedDistribution().ssyncdctlPath().toString());
     command.add("--socket");
     command.add(controlSocket().toString());
     command.addAll(List.of(args));
@@ -240,13 +240,13 @@ public final class DaemonMember implements AutoCloseable {
   }
 
   /** Replaces text in the member's configuration file. The daemon is not reloaded or restarted. */
-  public void replaceInConfigFile(String before, String after) {
+  public void replaceInConfigFile(String oldText, String newText) {
     try {
       String text = Files.readString(config());
-      if (!text.contains(before)) {
-        throw new IllegalArgumentException(config() + " does not say " + before);
+      if (!text.contains(oldText)) {
+        throw new IllegalArgumentException(config() + " does not say " + oldText);
       }
-      Files.writeString(config(), text.replace(before, after));
+      Files.writeString(config(), text.replace(oldText, newText));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -269,7 +269,7 @@ public final class DaemonMember implements AutoCloseable {
         + host.address()
         + ": "
         + state
-        + DaemonProcess.tail(files.logFile(), 40);
+        + DaemonProcess.readLogTail(files.logFile(), 40);
   }
 
   @Override

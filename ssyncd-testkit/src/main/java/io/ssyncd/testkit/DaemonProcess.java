@@ -54,7 +54,7 @@ public final class DaemonProcess implements AutoCloseable {
       Map<String, String> environment,
       Path log) {
     List<String> command = new ArrayList<>(commandPrefix);
-    command.add(distribution.ssyncd().toString());
+    command.add(distribution.ssyncdPath().toString());
     command.add("--config");
     command.add(config.toString());
     ProcessBuilder builder = new ProcessBuilder(command);
@@ -92,12 +92,12 @@ public final class DaemonProcess implements AutoCloseable {
 
   /** Suspends the process with SIGSTOP, to simulate a hung host. */
   public void suspend() {
-    signal("STOP");
+    sendSignal("STOP");
   }
 
   /** Resumes the process with SIGCONT. */
   public void resume() {
-    signal("CONT");
+    sendSignal("CONT");
   }
 
   /**
@@ -108,7 +108,7 @@ public final class DaemonProcess implements AutoCloseable {
   public int awaitExit() {
     try {
       if (!process.waitFor(EXIT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
-        throw new AssertionError("pid " + pid() + " did not end within " + EXIT_TIMEOUT + tail(60));
+        throw new AssertionError("pid " + pid() + " did not end within " + EXIT_TIMEOUT + readLogTail(60));
       }
       return process.exitValue();
     } catch (InterruptedException e) {
@@ -148,13 +148,13 @@ public final class DaemonProcess implements AutoCloseable {
   }
 
   /** Returns the last lines of the daemon's log, preceded by the file name. */
-  public String tail(int lines) {
-    return tail(log, lines);
+  public String readLogTail(int lineCount) {
+    return readLogTail(log, lineCount);
   }
 
-  static String tail(Path log, int lines) {
+  static String readLogTail(Path log, int lineCount) {
     List<String> all = readLogFile(log).lines().toList();
-    List<String> last = all.subList(Math.max(0, all.size() - lines), all.size());
+    List<String> last = all.subList(Math.max(0, all.size() - lineCount), all.size());
     return "\n--- " + log + "\n" + String.join("\n", last) + "\n";
   }
 
@@ -168,8 +168,8 @@ public final class DaemonProcess implements AutoCloseable {
     }
   }
 
-  private void signal(String name) {
-    ExternalCommand.run(List.of("kill", "-" + name, Long.toString(pid()))).assertSuccess();
+  private void sendSignal(String signalName) {
+    ExternalCommand.run(List.of("kill", "-" + signalName, Long.toString(pid()))).assertSuccess();
   }
 
   /** Kills the daemon if it is still running. */

@@ -80,7 +80,7 @@ public final class DataHost implements AutoCloseable {
 
   /** Returns why this machine cannot run the btrfs and ZFS tests, or empty if it can. */
   public static Optional<String> unavailableReason() {
-    if (!NetworkNamespace.isPermitted()) {
+    if (!NetworkNamespace.isRunningAsRoot()) {
       return Optional.of("mounting needs root");
     }
     if (Files.exists(Path.of("/dev/zfs"))) {

@@ -25,19 +25,19 @@ public record Distribution(Path home) {
   /** Returns the distribution in the directory, after checking that its programs exist. */
   public static Distribution fromDirectory(Path home) {
     Distribution found = new Distribution(home.toAbsolutePath());
-    if (!Files.isExecutable(found.ssyncd()) || !Files.isExecutable(found.ssyncdctl())) {
+    if (!Files.isExecutable(found.ssyncdPath()) || !Files.isExecutable(found.ssyncdctlPath())) {
       throw new IllegalStateException("no distribution in " + home + ": run mvn package first");
     }
     return found;
   }
 
   /** Returns the path of the daemon's start script. */
-  public Path ssyncd() {
+  public Path ssyncdPath() {
     return home.resolve("bin/ssyncd");
   }
 
   /** Returns the path of the command-line tool. */
-  public Path ssyncdctl() {
+  public Path ssyncdctlPath() {
     return home.resolve("bin/ssyncdctl");
   }
 }

@@ -90,7 +90,7 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
   }
 
   /** Returns the backends of all of the farm's services, including global services. */
-  public static Set<Backend> backends(Farm farm) {
+  public static Set<Backend> allBackendsOf(Farm farm) {
     return Stream.concat(
             farm.listeners().stream().flatMap(listener -> listener.services().stream()),
             farm.globalServices().stream())
@@ -222,7 +222,7 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
             createBackend(
                 lastOctetOfFirstBackend + b * backendAddressIncrement, backendPortOffset + b));
       }
-      String id = type.needsId() ? "client" : "";
+      String id = type.requiresIdDirective() ? "client" : "";
       return new Service(name, type, id, TTL_SECONDS, backends, null, "/" + name + "/");
     }
 
@@ -264,8 +264,8 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
           .toList();
     }
 
-    private static List<Service> removeServiceNames(List<Service> all) {
-      return all.stream().map(one -> copyService(one, "", one.backends())).toList();
+    private static List<Service> removeServiceNames(List<Service> services) {
+      return services.stream().map(one -> copyService(one, "", one.backends())).toList();
     }
 
     private static Service copyService(Service original, String name, List<Backend> backends) {

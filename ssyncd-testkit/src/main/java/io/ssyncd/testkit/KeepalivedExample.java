@@ -100,32 +100,32 @@ public final class KeepalivedExample {
   }
 
   /** Returns the text of the member's keepalived.conf, with the given VRRP priority. */
-  public String configFor(DaemonMember member, int priority) {
+  public String buildConfigText(DaemonMember member, int vrrpPriority) {
     Path directory = member.directory();
-    String text = replaceRequired(example, "router_id lb1", "router_id " + member.name());
+    String text = replaceOrThrowIfAbsent(example, "router_id lb1", "router_id " + member.name());
     text =
-        replaceRequired(
-            text, " priority " + EXAMPLE_PRIORITY + "\n", " priority " + priority + "\n");
-    text = replaceRequired(text, " 10.0.0.100/24\n", " " + VIP + "/24\n");
+        replaceOrThrowIfAbsent(
+            text, " priority " + EXAMPLE_PRIORITY + "\n", " priority " + vrrpPriority + "\n");
+    text = replaceOrThrowIfAbsent(text, " 10.0.0.100/24\n", " " + VIP + "/24\n");
     text =
-        replaceRequired(
+        replaceOrThrowIfAbsent(
             text,
             "vrrp_notify_fifo /run/ssyncd/keepalived.fifo",
             "vrrp_notify_fifo " + notifyFifoPath(directory));
     text =
-        replaceRequired(text, " process ssyncd\n", formatTrackProcessConfig(directory + "-java"));
+        replaceOrThrowIfAbsent(text, " process ssyncd\n", formatTrackProcessConfig(directory + "-java"));
     if (text.contains(" process pound\n")) {
       text =
-          replaceRequired(text, " process pound\n", formatTrackProcessConfig(directory + "-pound"));
+          replaceOrThrowIfAbsent(text, " process pound\n", formatTrackProcessConfig(directory + "-pound"));
     }
     if (text.contains("track_file {")) {
       text =
-          replaceRequired(
-              text, "file \"/run/ssyncd/ready\"", "file \"" + member.trackFile() + "\"");
+          replaceOrThrowIfAbsent(
+              text, "file \"/run/ssyncd/ready\"", "file \"" + member.keepalivedTrackFile() + "\"");
     }
     return installHeartbeatCheckScript(
-        text.replace("/run/ssyncd/ready.alive", member.trackFile() + ".alive")
-            .replace("/run/ssyncd/keepalived.fifo.alive", member.trackFile() + ".alive"),
+        text.replace("/run/ssyncd/ready.alive", member.keepalivedTrackFile() + ".alive")
+            .replace("/run/ssyncd/keepalived.fifo.alive", member.keepalivedTrackFile() + ".alive"),
         directory);
   }
 
@@ -135,8 +135,8 @@ public final class KeepalivedExample {
    * {@code promotion.gate = priority}.
    */
   public static String lowerVrrpPriorityWhenNotReady(String keepalivedConfig) {
-    return replaceRequired(
-        replaceRequired(keepalivedConfig, " init_file -254\n", " init_file 0\n"),
+    return replaceOrThrowIfAbsent(
+        replaceOrThrowIfAbsent(keepalivedConfig, " init_file -254\n", " init_file 0\n"),
         " weight 0\n",
         " weight -150\n");
   }
@@ -145,10 +145,10 @@ public final class KeepalivedExample {
    * Copies the distribution's {@code ssyncd-alive} check script into the directory, and returns the
    * keepalived configuration changed to run that copy.
    */
-  public static String installHeartbeatCheckScript(String example, Path directory) {
+  public static String installHeartbeatCheckScript(String keepalivedConfig, Path directory) {
     String installed = "script \"/etc/keepalived/ssyncd-alive ";
-    if (!example.contains(installed)) {
-      return example;
+    if (!keepalivedConfig.contains(installed)) {
+      return keepalivedConfig;
     }
     Path shipped = Distribution.currentBuild().home().resolve("deploy/keepalived/ssyncd-alive");
     Path copy = directory.toAbsolutePath().resolve("ssyncd-alive");
@@ -161,17 +161,17 @@ public final class KeepalivedExample {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    return example.replace(installed, "script \"" + copy + " ");
+    return keepalivedConfig.replace(installed, "script \"" + copy + " ");
   }
 
   private static String formatTrackProcessConfig(String javaHome) {
     return " process \"" + javaHome + "/bin/java\"\n    full_command\n";
   }
 
-  private static String replaceRequired(String text, String before, String after) {
-    if (!text.contains(before)) {
-      throw new IllegalStateException("the example does not say " + before.strip());
+  private static String replaceOrThrowIfAbsent(String text, String oldText, String newText) {
+    if (!text.contains(oldText)) {
+      throw new IllegalStateException("the example does not say " + oldText.strip());
     }
-    return text.replace(before, after);
+    return text.replace(oldText, newText);
   }
 }

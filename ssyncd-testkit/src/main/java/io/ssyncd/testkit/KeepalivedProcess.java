@@ -67,12 +67,12 @@ public final class KeepalivedProcess implements AutoCloseable {
   }
 
   /** Writes the configuration that keepalived reads on the next start or {@link #reload}. */
-  public KeepalivedProcess configure(String text) {
+  public KeepalivedProcess configure(String configText) {
     try {
       Files.createDirectories(directory);
       // Add net_namespace so that keepalived switches to the balancer's network namespace. The
       // example configuration lacks this setting because it assumes a dedicated host.
-      Files.writeString(config(), "net_namespace " + namespace.name() + "\n" + text);
+      Files.writeString(config(), "net_namespace " + namespace.name() + "\n" + configText);
       return this;
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -13,7 +13,7 @@ import java.util.TreeMap;
 /**
  * A test network around layer 4 balancers that forward packets with kernel rules. It provides a
  * client namespace, a namespace with two backends, and a movable VIP. The addresses match
- * deploy/examples/nftables-farm.nft. Requires root; see {@link NetworkNamespace#isPermitted}. Not
+ * deploy/examples/nftables-farm.nft. Requires root; see {@link NetworkNamespace#isRunningAsRoot}. Not
  * thread-safe.
  */
 public final class L4Farm implements AutoCloseable {

@@ -111,10 +111,10 @@ public final class LegacyMasterSimulator implements AutoCloseable {
 
   /** Adds or refreshes a session and sends the change to all backups. */
   public synchronized LegacyMasterSimulator putSession(
-      String farm, int listener, int service, int backend, String key, String ip, long seconds) {
-    byte[] add = sessionFrame(2, farm, listener, service, backend, key, ip, seconds);
+      String farm, int listener, int service, int backend, String key, String backendIp, long lastAccessSeconds) {
+    byte[] add = sessionFrame(2, farm, listener, service, backend, key, backendIp, lastAccessSeconds);
     boolean isNew = sessions.put(sessionMapKey(farm, listener, service, key), add) == null;
-    broadcast(isNew ? add : sessionFrame(4, farm, listener, service, backend, key, ip, seconds));
+    broadcast(isNew ? add : sessionFrame(4, farm, listener, service, backend, key, backendIp, lastAccessSeconds));
     return this;
   }
 
@@ -143,9 +143,9 @@ public final class LegacyMasterSimulator implements AutoCloseable {
 
   /** Adds or updates an xt_recent entry and sends the change to all backups. */
   public synchronized LegacyMasterSimulator putRecentEntry(
-      String table, String ip, int ttl, int index, long... jiffies) {
-    byte[] update = recentFrame(1, table, ip, ttl, index, jiffies);
-    entries.put(table + "\0" + ip, update);
+      String table, String clientIp, int ipTtl, int index, long... jiffies) {
+    byte[] update = encodeXtRecentFrame(1, table, clientIp, ipTtl, index, jiffies);
+    entries.put(table + "\0" + clientIp, update);
     broadcast(update);
     return this;
   }
@@ -153,7 +153,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
   /** Deletes an xt_recent entry and sends the deletion to all backups. */
   public synchronized LegacyMasterSimulator deleteRecentEntry(String table, String ip) {
     if (entries.remove(table + "\0" + ip) != null) {
-      broadcast(recentFrame(2, table, ip, 0, 0));
+      broadcast(encodeXtRecentFrame(2, table, ip, 0, 0));
     }
     return this;
   }
@@ -282,14 +282,14 @@ public final class LegacyMasterSimulator implements AutoCloseable {
    * length byte and the table name. The length byte counts a terminating NUL, although no NUL is
    * sent.
    */
-  public static byte[] recentFrame(
-      int action, String table, String ip, int ttl, int index, long... jiffies) {
+  public static byte[] encodeXtRecentFrame(
+      int action, String table, String clientIp, int ipTtl, int index, long... jiffies) {
     FrameBuilder frame = new FrameBuilder(4).appendByte(action).appendByte(1);
-    for (String part : ip.split("\\.", -1)) {
+    for (String part : clientIp.split("\\.", -1)) {
       frame.appendByte(Integer.parseInt(part));
     }
     if (action == 1) {
-      frame.appendByte(index).appendByte(ttl).appendByte(jiffies.length);
+      frame.appendByte(index).appendByte(ipTtl).appendByte(jiffies.length);
       for (long stamp : jiffies) {
         frame.appendLittleEndianLong(stamp);
       }

@@ -30,7 +30,7 @@ record MemberFiles(Path directory) {
     return directory.resolve("ssyncd.log");
   }
 
-  Path trackFile() {
+  Path keepalivedTrackFile() {
     return directory.resolve("ready");
   }
 
@@ -119,7 +119,7 @@ record MemberFiles(Path directory) {
                 poundDirectory(),
                 poundDirectory().resolve("%s.cfg"),
                 farms,
-                trackFile());
+                keepalivedTrackFile());
     Files.writeString(
         config(),
         text

@@ -49,7 +49,7 @@ final class MovableClock {
   }
 
   /** Returns the environment variables that make a process use this clock. */
-  Map<String, String> environment() {
+  Map<String, String> environmentVariables() {
     PreloadLibrary built = PreloadLibrary.BUILT;
     built
         .compileError()

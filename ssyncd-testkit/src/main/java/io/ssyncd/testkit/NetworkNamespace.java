@@ -54,7 +54,7 @@ public final class NetworkNamespace implements AutoCloseable {
    * Returns whether this process runs as root, which is required to create namespaces and read
    * their xt_recent tables.
    */
-  public static boolean isPermitted() {
+  public static boolean isRunningAsRoot() {
     try {
       boolean root =
           Integer.valueOf(0).equals(Files.getAttribute(Path.of("/proc/self"), "unix:uid"));
@@ -93,11 +93,11 @@ public final class NetworkNamespace implements AutoCloseable {
    *
    * @return the command prefix that enters the namespace, as for {@link Host#commandPrefix}
    */
-  public List<String> mountPrivateDirectory(Path directory, Path at)
+  public List<String> mountPrivateDirectory(Path directory, Path mountPoint)
       throws IOException, InterruptedException {
     List<String> enter = List.of("nsenter", "-t", Long.toString(pid()), "-n", "-m", "--");
     List<String> mount = new ArrayList<>(enter);
-    mount.addAll(List.of("mount", "--bind", directory.toString(), at.toString()));
+    mount.addAll(List.of("mount", "--bind", directory.toString(), mountPoint.toString()));
     runOnHost(mount);
     return enter;
   }
@@ -152,7 +152,7 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   /** Sends UDP packets from a local address to the discard port of the same address. */
-  public void sendPackets(String address, int count) throws IOException, InterruptedException {
+  public void sendUdpPacketsToSelf(String address, int count) throws IOException, InterruptedException {
     run(
         "bash",
         "-c",

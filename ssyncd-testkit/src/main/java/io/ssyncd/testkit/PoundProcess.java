@@ -86,7 +86,7 @@ public interface PoundProcess extends AutoCloseable {
   List<Session> sessions() throws IOException;
 
   /** Returns Pound's log output, for failure messages. */
-  String log();
+  String readLog();
 
   /** Kills Pound. */
   @Override

@@ -113,7 +113,7 @@ public final class PoundSimulatorProcess implements PoundProcess {
   private void awaitReady() throws IOException {
     String line = responses.readLine();
     if (line == null || !line.startsWith("ready ")) {
-      throw new IOException("stand-in did not start: " + log());
+      throw new IOException("stand-in did not start: " + readLog());
     }
   }
 
@@ -145,9 +145,9 @@ public final class PoundSimulatorProcess implements PoundProcess {
         lines.add(line);
       }
     } catch (IOException e) {
-      throw new IllegalStateException("stand-in is dead: " + log(), e);
+      throw new IllegalStateException("stand-in is dead: " + readLog(), e);
     }
-    throw new IllegalStateException("stand-in is dead: " + log());
+    throw new IllegalStateException("stand-in is dead: " + readLog());
   }
 
   /** Returns one named value from the simulator's {@code stats} command. */
@@ -279,7 +279,7 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   @Override
-  public String log() {
+  public String readLog() {
     try {
       return Files.exists(log) ? Files.readString(log) : "";
     } catch (IOException e) {

@@ -145,18 +145,18 @@ public final class RealPound implements PoundProcess {
       }
       listeners.add(
           l.port() == 0
-              ? new Farm.Listener("127.0.0.1", freePort("127.0.0.1"), services)
+              ? new Farm.Listener("127.0.0.1", findFreePort("127.0.0.1"), services)
               : new Farm.Listener(l.address(), l.port(), services));
     }
     return new Farm(farm.name(), listeners, farm.globalServices());
   }
 
-  private Farm.Backend assignFreePort(Farm.Backend b) throws IOException {
-    if (b.isRedirect() || b.port() != 0) {
-      return b;
+  private Farm.Backend assignFreePort(Farm.Backend backend) throws IOException {
+    if (backend.isRedirect() || backend.port() != 0) {
+      return backend;
     }
     Farm.Backend found =
-        new Farm.Backend(b.address(), freePort(b.address()), b.priority(), b.disabled());
+        new Farm.Backend(backend.address(), findFreePort(backend.address()), backend.priority(), backend.disabled());
     backends.start(found);
     return found;
   }
@@ -165,7 +165,7 @@ public final class RealPound implements PoundProcess {
    * Returns a free port below the ephemeral range (ip_local_port_range), so that no outgoing
    * connection takes it before Pound binds it.
    */
-  private static int freePort(String address) throws IOException {
+  private static int findFreePort(String address) throws IOException {
     for (int tries = 0; tries < MAX_PORT_TRIES; tries++) {
       int port = ThreadLocalRandom.current().nextInt(MIN_PORT, MAX_PORT);
       try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getByName(address))) {
@@ -203,7 +203,7 @@ public final class RealPound implements PoundProcess {
    */
   private Optional<ProcessHandle> findListeningWorker(long previousWorkerPid) throws IOException {
     if (!process.isAlive()) {
-      throw new IllegalStateException("Pound did not start: " + log());
+      throw new IllegalStateException("Pound did not start: " + readLog());
     }
     boolean socketsExist = Files.exists(socket()) && Files.exists(directory.resolve("pound.ctl"));
     return socketsExist
@@ -249,7 +249,7 @@ public final class RealPound implements PoundProcess {
 
   @Override
   public void sendClientRequest(int listener, int service, byte[] key) throws IOException {
-    PoundTraffic.request(farm, listener, service, key);
+    PoundTraffic.fetchStatusLine(farm, listener, service, key);
   }
 
   @Override
@@ -300,7 +300,7 @@ public final class RealPound implements PoundProcess {
   }
 
   @Override
-  public String log() {
+  public String readLog() {
     try {
       return Files.exists(log) ? Files.readString(log, StandardCharsets.ISO_8859_1) : "";
     } catch (IOException e) {

@@ -39,7 +39,7 @@ public final class SteadyClientTraffic {
       if (member.pound(farm).isAlive()) {
         membersWithTraffic.add(member.name());
         rounds.merge(member.name(), 1, Integer::sum);
-        sendRateCommand(
+        setSimulatedRequestRate(
             member, perSecond, LONGER_THAN_ANY_TEST_SECONDS, currentSessionKeyPrefix(member));
       }
     }
@@ -60,15 +60,15 @@ public final class SteadyClientTraffic {
     if (membersWithTraffic.remove(member.name()) && member.pound(farm).isAlive()) {
       // Stop the traffic by replacing it: the Pound simulator's "rate" command cancels the previous
       // one. With a duration of zero, the new command makes only one request.
-      sendRateCommand(member, 10_000, 0, "last-of-" + currentSessionKeyPrefix(member));
+      setSimulatedRequestRate(member, 10_000, 0, "last-of-" + currentSessionKeyPrefix(member));
       member.pound(farm).runSimulatorCommand("wait");
     }
   }
 
-  private void sendRateCommand(
-      DaemonMember member, int requestsPerSecond, int seconds, String prefix) {
+  private void setSimulatedRequestRate(
+      DaemonMember member, int requestsPerSecond, int seconds, String sessionKeyPrefix) {
     member
         .pound(farm)
-        .runSimulatorCommand("rate " + requestsPerSecond + " " + seconds + " " + prefix);
+        .runSimulatorCommand("rate " + requestsPerSecond + " " + seconds + " " + sessionKeyPrefix);
   }
 }

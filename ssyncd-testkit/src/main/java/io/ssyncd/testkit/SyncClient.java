@@ -147,7 +147,7 @@ public final class SyncClient implements Closeable {
    */
   public List<SyncFrame> requestDump(
       String farm, int expectedFrameCount, Duration timeout, Duration idleTime) throws IOException {
-    send(SyncFrame.syncRequest(farm));
+    send(SyncFrame.encodeDumpRequest(farm));
     return readFrames(expectedFrameCount, timeout, idleTime);
   }
 
@@ -172,9 +172,9 @@ public final class SyncClient implements Closeable {
     return true;
   }
 
-  private int readTreatingResetAsEof(ByteBuffer b) {
+  private int readTreatingResetAsEof(ByteBuffer buffer) {
     try {
-      return channel.read(b);
+      return channel.read(buffer);
     } catch (IOException e) {
       // Treat a connection reset as the end of the stream. A reset occurs if Pound exits with
       // unread data.

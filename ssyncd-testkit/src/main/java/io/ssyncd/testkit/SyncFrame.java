@@ -37,7 +37,7 @@ public record SyncFrame(
   private static final byte[] NONE = {};
 
   /** Returns an encoded SYNC_REQUEST frame, which requests a dump of all sessions. */
-  public static byte[] syncRequest(String farm) {
+  public static byte[] encodeDumpRequest(String farm) {
     return new SyncFrame(SYNC_REQUEST, farm, 0, 0, 0, NONE, NONE, 0).encode();
   }
 
@@ -68,9 +68,9 @@ public record SyncFrame(
     return new SyncFrame(action, farm, listener, service, backend, key, newContent, lastAccess);
   }
 
-  public SyncFrame withIds(int otherListener, int otherService, int otherBackend) {
+  public SyncFrame withIds(int newListener, int newService, int newBackend) {
     return new SyncFrame(
-        action, farm, otherListener, otherService, otherBackend, key, content, lastAccess);
+        action, farm, newListener, newService, newBackend, key, content, lastAccess);
   }
 
   public SyncFrame withLastAccess(long newLastAccess) {
@@ -142,18 +142,18 @@ public record SyncFrame(
     return frames;
   }
 
-  private static SyncFrame parseFrameBody(ByteBuffer b) {
-    int action = b.get();
-    String farm = new String(readLengthPrefixed(b), StandardCharsets.UTF_8);
+  private static SyncFrame parseFrameBody(ByteBuffer buffer) {
+    int action = buffer.get();
+    String farm = new String(readLengthPrefixed(buffer), StandardCharsets.UTF_8);
     if (action == SYNC_REQUEST) {
       return new SyncFrame(action, farm, 0, 0, 0, NONE, NONE, 0);
     }
-    int listener = b.getInt();
-    int service = b.getInt();
-    int backend = b.getInt();
-    byte[] key = readLengthPrefixed(b);
-    byte[] content = actionHasContentField(action) ? readLengthPrefixed(b) : NONE;
-    long lastAccess = actionHasContentField(action) ? b.getLong() : 0;
+    int listener = buffer.getInt();
+    int service = buffer.getInt();
+    int backend = buffer.getInt();
+    byte[] key = readLengthPrefixed(buffer);
+    byte[] content = actionHasContentField(action) ? readLengthPrefixed(buffer) : NONE;
+    long lastAccess = actionHasContentField(action) ? buffer.getLong() : 0;
     return new SyncFrame(action, farm, listener, service, backend, key, content, lastAccess);
   }
 
@@ -161,9 +161,9 @@ public record SyncFrame(
     return action == ADD || action == UPDATE || action == WRITE;
   }
 
-  private static byte[] readLengthPrefixed(ByteBuffer b) {
-    byte[] value = new byte[b.get() & 0xff];
-    b.get(value);
+  private static byte[] readLengthPrefixed(ByteBuffer buffer) {
+    byte[] value = new byte[buffer.get() & 0xff];
+    buffer.get(value);
     return value;
   }
 

@@ -49,15 +49,15 @@ public final class WatchStream implements AutoCloseable {
    *
    * @throws IOException if no daemon listens on the control socket
    */
-  public static WatchStream open(Path control, PutListener listener) throws IOException {
+  public static WatchStream open(Path controlSocket, PutListener listener) throws IOException {
     SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
-    channel.connect(UnixDomainSocketAddress.of(control));
+    channel.connect(UnixDomainSocketAddress.of(controlSocket));
     byte[] request =
         (ControlCall.newRequest("watch").put("reveal", true) + "\n")
             .getBytes(StandardCharsets.UTF_8);
     channel.write(ByteBuffer.wrap(request));
     WatchStream stream = new WatchStream(channel);
-    Thread reader = new Thread(() -> stream.readEventsUntilClosed(listener), "watch " + control);
+    Thread reader = new Thread(() -> stream.readEventsUntilClosed(listener), "watch " + controlSocket);
     reader.setDaemon(true);
     reader.start();
     stream.firstItemReceived.join();

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
  */
 abstract class ConnectionsContract extends PoundConformance {
   @Test
-  void sendsNoEventsBeforeSyncRequest() throws IOException {
+  void poundSendsNoEventsUntilADumpIsRequested() throws IOException {
     SyncClient client = connect();
     pound.addSession(0, 3, encodeSessionKey("before"), 1);
 
@@ -42,7 +42,7 @@ abstract class ConnectionsContract extends PoundConformance {
     assertThat(old.readFrames(QUIET)).isEmpty();
     assertThat(young.readFrames(QUIET)).isEmpty();
 
-    old.send(SyncFrame.syncRequest(FARM));
+    old.send(SyncFrame.encodeDumpRequest(FARM));
     assertThat(keys(frames(young, 2))).containsExactlyInAnyOrder("a", "young");
     assertThat(old.readFrames(QUIET)).isEmpty();
     pound.addSession(0, 3, encodeSessionKey("b"), 1);

@@ -82,7 +82,7 @@ abstract class PoundConformance {
    */
   SyncClient subscribeToEvents() throws IOException {
     SyncClient client = connect();
-    client.send(SyncFrame.syncRequest(FARM));
+    client.send(SyncFrame.encodeDumpRequest(FARM));
     Awaitility.await("the client hears")
         .atMost(TIMEOUT)
         .until(

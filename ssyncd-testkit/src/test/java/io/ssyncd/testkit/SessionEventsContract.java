@@ -124,7 +124,7 @@ abstract class SessionEventsContract extends PoundConformance {
   }
 
   @Test
-  void aDeadBackendLosesAllItsSessions() throws IOException {
+  void poundDeletesAllSessionsOfADeadBackend() throws IOException {
     SyncClient client = subscribeToEvents();
     pound.addSession(1, 1, encodeSessionKey("a"), 0);
     pound.addSession(1, 1, encodeSessionKey("b"), 0);

@@ -22,7 +22,7 @@ class SimulatorProcessTest {
 
       Awaitility.await().until(() -> !pound.isAlive());
       assertThat(pound.exitStatus()).isEqualTo(Main.CRASH_EXIT_STATUS);
-      assertThat(pound.log()).containsPattern("dead: .*WRITE.* service 9");
+      assertThat(pound.readLog()).containsPattern("dead: .*WRITE.* service 9");
       assertThatThrownBy(pound::sessionCount).isInstanceOf(IllegalStateException.class);
     }
   }

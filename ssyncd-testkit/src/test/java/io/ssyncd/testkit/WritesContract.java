@@ -48,7 +48,7 @@ abstract class WritesContract extends PoundConformance {
 
     SyncClient client = connect();
     client.send(sent.encode());
-    client.send(SyncFrame.syncRequest(FARM));
+    client.send(SyncFrame.encodeDumpRequest(FARM));
 
     assertReceivesExactly(client, ProtocolCaptures.readCapture("36"));
   }
@@ -81,7 +81,7 @@ abstract class WritesContract extends PoundConformance {
 
   @ParameterizedTest
   @ValueSource(ints = {8, 23, 25, 39, 255})
-  void poundKeepsUnterminatedKeyIntactIfMallocAddsPadding(int size) throws IOException {
+  void poundStoresKeyWithoutTrailingNulIntactIfMallocPadsIt(int size) throws IOException {
     byte[] text = encodeSessionKey("y".repeat(size));
 
     assertThat(only(writeAndDump(write(0, 3, 1, "").withKey(text).encode())).key()).isEqualTo(text);
@@ -129,7 +129,7 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void negativeIdsAreTreatedAsZero() throws IOException {
+  void poundTreatsNegativeListenerServiceAndBackendIdsAsZero() throws IOException {
     SyncFrame session = only(writeAndDump(write(-1, -7, Integer.MIN_VALUE, "k").encode()));
 
     assertThat(List.of(session.listener(), session.service(), session.backend()))

@@ -15,7 +15,7 @@ public final class CountItem extends ScopeView {
     return field("count").asLong();
   }
 
-  public boolean hasServices() {
+  public boolean hasCountsPerService() {
     return json().has(SERVICES);
   }
 

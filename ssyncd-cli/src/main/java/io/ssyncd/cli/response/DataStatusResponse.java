@@ -39,7 +39,7 @@ public final class DataStatusResponse extends JsonView {
       return field("serving").asBoolean();
     }
 
-    public String originDescription() {
+    public String reasonForBecomingWritable() {
       return stringField("origin");
     }
 
@@ -53,7 +53,7 @@ public final class DataStatusResponse extends JsonView {
     }
 
     /** Returns the members on which replication of the dataset is failing. */
-    public List<String> failingMembers() {
+    public List<String> membersWithFailingReplication() {
       return stringListField("failing");
     }
 
@@ -86,7 +86,7 @@ public final class DataStatusResponse extends JsonView {
       super(json);
     }
 
-    public String member() {
+    public String memberName() {
       return stringField("member");
     }
 

@@ -30,12 +30,12 @@ public final class DiffResponse extends JsonView {
     return stringListField("rest");
   }
 
-  public List<RecordPair> records() {
+  public List<RecordPair> differingRecords() {
     return mapArrayElements(field("records"), RecordPair::new);
   }
 
   /** Returns whether more records differ than are listed. */
-  public boolean hasMoreRecords() {
+  public boolean hasUnlistedDifferingRecords() {
     return field("more").asBoolean();
   }
 

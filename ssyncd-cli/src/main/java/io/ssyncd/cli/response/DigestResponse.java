@@ -13,7 +13,7 @@ public final class DigestResponse extends JsonView {
     super(json);
   }
 
-  public long logIndex() {
+  public long comparedAtLogIndex() {
     return field("index").asLong();
   }
 
@@ -22,7 +22,7 @@ public final class DigestResponse extends JsonView {
   }
 
   /** Returns each member's digest of the entire replicated state. */
-  public List<MemberDigest> members() {
+  public List<MemberDigest> memberDigests() {
     return mapArrayElements(field("members"), MemberDigest::new);
   }
 
@@ -37,7 +37,7 @@ public final class DigestResponse extends JsonView {
       super(json);
     }
 
-    public List<MemberDigest> members() {
+    public List<MemberDigest> memberDigests() {
       return mapArrayElements(field("members"), MemberDigest::new);
     }
   }
@@ -51,7 +51,7 @@ public final class DigestResponse extends JsonView {
       super(json);
     }
 
-    public String name() {
+    public String memberName() {
       return stringField("name");
     }
 

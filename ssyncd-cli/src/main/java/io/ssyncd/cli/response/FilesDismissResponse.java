@@ -18,7 +18,7 @@ public final class FilesDismissResponse extends JsonView {
     return stringField("set");
   }
 
-  public List<MemberDismissResult> members() {
+  public List<MemberDismissResult> memberResults() {
     return mapArrayElements(field("members"), MemberDismissResult::new);
   }
 
@@ -33,7 +33,7 @@ public final class FilesDismissResponse extends JsonView {
       super(json);
     }
 
-    public String name() {
+    public String memberName() {
       return stringField("name");
     }
 

@@ -64,7 +64,7 @@ public final class FilesStatusResponse extends JsonView {
       super(json);
     }
 
-    public String name() {
+    public String memberName() {
       return stringField("name");
     }
 

@@ -19,7 +19,7 @@ public final class HandoverResponse extends JsonView {
     return stringField(SUCCESSOR, "");
   }
 
-  public boolean succeededOnlyBecauseOfForce() {
+  public boolean wasForceOptionNeeded() {
     return json().hasNonNull(FORCED);
   }
 

@@ -89,7 +89,7 @@ public final class ImportResponse extends JsonView {
      * Returns how many records from the legacy C++ master the import ignored because the cluster
      * already had a newer version of the record.
      */
-    public long outdatedMessageCount() {
+    public long outdatedRecordCount() {
       return field("older").asLong();
     }
 
@@ -126,7 +126,7 @@ public final class ImportResponse extends JsonView {
      * Returns how many records from the legacy C++ master the import rejected as invalid, keyed by
      * the reason.
      */
-    public Map<String, Long> refusedByReason() {
+    public Map<String, Long> refusalCountsByReason() {
       return toCountsByFieldName(field("refused"));
     }
   }

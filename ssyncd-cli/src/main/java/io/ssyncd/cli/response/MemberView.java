@@ -53,7 +53,7 @@ public final class MemberView extends JsonView {
     return optionalLongField("appliedIndex");
   }
 
-  public OptionalLong lagEntries() {
+  public OptionalLong lagInLogEntries() {
     return optionalLongField("lagEntries");
   }
 

@@ -14,7 +14,7 @@ public final class PurgeResponse extends JsonView {
     return stringField("result");
   }
 
-  public List<ScopeCount> purgedCountsPerFarmOrTable() {
+  public List<ScopeCount> purgedRecordCountsPerFarmOrTable() {
     return mapArrayElements(field("scopes"), ScopeCount::new);
   }
 

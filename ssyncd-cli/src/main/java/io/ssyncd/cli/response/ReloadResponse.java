@@ -19,7 +19,7 @@ public final class ReloadResponse extends JsonView {
     return stringListField("restart");
   }
 
-  public List<String> applyFailures() {
+  public List<String> errorsFromApplyingSettings() {
     return stringListField("failed");
   }
 

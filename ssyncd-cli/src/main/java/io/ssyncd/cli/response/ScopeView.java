@@ -18,12 +18,12 @@ public class ScopeView extends JsonView {
     return stringField("kind");
   }
 
-  public boolean hasScope() {
+  public boolean hasFarmOrTableName() {
     return json().hasNonNull(SCOPE);
   }
 
   /** Returns the name of the farm, table or map. */
-  public String scope() {
+  public String farmOrTableName() {
     return stringField(SCOPE);
   }
 }

@@ -35,7 +35,7 @@ public final class SnapshotResponse extends JsonView {
    * Returns how many of the cluster's records {@code snapshot restore} left in place, because they
    * are newer than the snapshot file.
    */
-  public long countOfNewerRecordsKeptByRestore() {
+  public long keptNewerRecordCount() {
     return field("kept").asLong();
   }
 

@@ -41,7 +41,7 @@ public final class SourceView extends ScopeView {
    * but did not replicate. A setting such as {@code http.adopt} decides whether a new leader
    * replicates such existing records.
    */
-  public long localRecordsLeftUnreplicatedAtElection() {
+  public long unreplicatedPreexistingRecordCount() {
     return field("notAdopted").asLong();
   }
 

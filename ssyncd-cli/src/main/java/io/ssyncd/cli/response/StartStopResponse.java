@@ -13,7 +13,7 @@ public final class StartStopResponse extends JsonView {
    * Returns true if nothing of the requested record kind was being replicated when the request
    * arrived. For the kind http, this means that no Pound farm was being replicated.
    */
-  public boolean wasReplicationStoppedBeforeRequest() {
+  public boolean wasReplicationOffBeforeRequest() {
     return field("first").asBoolean();
   }
 }

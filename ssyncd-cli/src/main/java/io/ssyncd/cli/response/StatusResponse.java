@@ -20,7 +20,7 @@ public final class StatusResponse extends ClusterView {
     return stringField("role");
   }
 
-  public String stateSince() {
+  public String lastStateChangeTime() {
     return timestampField("stateSince");
   }
 
@@ -135,7 +135,7 @@ public final class StatusResponse extends ClusterView {
       return stringField("state");
     }
 
-    public String stateSince() {
+    public String lastStateChangeTime() {
       return timestampField("stateSince");
     }
 
@@ -183,7 +183,7 @@ public final class StatusResponse extends ClusterView {
       return stringField(PAUSED);
     }
 
-    public long lagEntries() {
+    public long lagInLogEntries() {
       return field("lagEntries").asLong();
     }
   }

@@ -21,11 +21,11 @@ public final class TopResponse extends ClusterView {
     return field("changes").asLong();
   }
 
-  public List<SourceView> sourceStatuses() {
+  public List<SourceView> localChangeSourceStatuses() {
     return mapArrayElements(field("feeds"), SourceView::new);
   }
 
-  public List<ScopeCount> recordCountsByScope() {
+  public List<ScopeCount> recordCountsPerFarmOrTable() {
     return mapArrayElements(field("scopes"), ScopeCount::new);
   }
 

@@ -68,7 +68,7 @@ public final class WriteResponse extends JsonView {
       super(json);
     }
 
-    public OptionalLong appliedRecordCount() {
+    public OptionalLong writtenRecordCount() {
       return optionalLongField("applied");
     }
 

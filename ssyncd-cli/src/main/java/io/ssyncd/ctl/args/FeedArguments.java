@@ -37,7 +37,7 @@ public final class FeedArguments {
     return kind;
   }
 
-  public boolean isHttp() {
+  public boolean isPoundFarm() {
     return kind.equals(RecordKindArgument.HTTP);
   }
 
@@ -48,20 +48,20 @@ public final class FeedArguments {
   @Override
   public String toString() {
     RecordKindLabels nouns = RecordKindLabels.of(kind);
-    return farm == null ? nouns.allScopesLabel() : nouns.containerNoun() + " " + farm;
+    return farm == null ? nouns.allFarmsOrTablesLabel() : nouns.containerNoun() + " " + farm;
   }
 
   public ObjectNode buildRequest(String commandName) {
-    if (isHttp() != (farm != null)) {
+    if (isPoundFarm() != (farm != null)) {
       throw new ParameterException(
           Objects.requireNonNull(spec).commandLine(),
-          isHttp()
+          isPoundFarm()
               ? commandName + " http requires the name of a farm"
               : commandName
                   + " "
                   + kind
                   + " applies to "
-                  + RecordKindLabels.of(kind).allScopesLabel()
+                  + RecordKindLabels.of(kind).allFarmsOrTablesLabel()
                   + " and takes no name");
     }
     ObjectNode request = CliContext.newRequest(commandName).put("kind", kind);

@@ -70,7 +70,7 @@ public final class DrainCommand extends BaseCommand {
           "The daemon on this host is shutting down because of --force.\n"
               + "No other member has confirmed that it took over.\n");
     }
-    if (handover.succeededOnlyBecauseOfForce()) {
+    if (handover.wasForceOptionNeeded()) {
       context.err().println(TerminalEscaper.escape(handover.refusalReasonOverriddenByForce()));
     }
     return response.exitCode();

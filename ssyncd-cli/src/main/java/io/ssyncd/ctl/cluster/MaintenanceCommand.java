@@ -87,7 +87,7 @@ public final class MaintenanceCommand extends BaseCommand {
           (successor.isEmpty() ? "" : TerminalEscaper.escape(successor) + " is serving. ")
               + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
-    if (handover.succeededOnlyBecauseOfForce()) {
+    if (handover.wasForceOptionNeeded()) {
       context.err().println(TerminalEscaper.escape(handover.refusalReasonOverriddenByForce()));
     }
     return response.exitCode();

@@ -97,7 +97,7 @@ public final class SwitchCommand extends BaseCommand {
     if (context.isJson()) {
       context.printVersionedJson(response.result());
     }
-    if (handover.succeededOnlyBecauseOfForce()) {
+    if (handover.wasForceOptionNeeded()) {
       context
           .err()
           .println(

@@ -59,7 +59,7 @@ public final class ClearCommand extends BaseCommand {
     Optional<String> name = ScopeArgument.parse(scope, kind);
     RecordKindLabels labels = RecordKindLabels.of(kind);
     String scopeLabel =
-        name.map(one -> labels.containerNoun() + " " + one).orElse(labels.allScopesLabel());
+        name.map(one -> labels.containerNoun() + " " + one).orElse(labels.allFarmsOrTablesLabel());
     String selection = "the " + labels.recordsNoun() + " of " + scopeLabel;
     if (!yes
         && !context.confirm(
@@ -74,7 +74,7 @@ public final class ClearCommand extends BaseCommand {
     } else {
       context.err().println("Cleared " + selection + ".");
       for (Map.Entry<String, Long> table :
-          new ClearResponse(response.result()).removedCounts().entrySet()) {
+          new ClearResponse(response.result()).removedRecordCountsByTableOrMap().entrySet()) {
         context
             .err()
             .println(

@@ -150,7 +150,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
                   counts.updatedRecordCount(),
                   counts.unchangedRecordCount(),
                   counts.skippedTimestampUpdateCount(),
-                  counts.outdatedMessageCount(),
+                  counts.outdatedRecordCount(),
                   counts.expiredRecordCount()));
       lines.add(
           "  deletions: %d applied, %d pending, %d not applied"
@@ -158,7 +158,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
                   counts.appliedDeletionCount(),
                   counts.pendingDeletionCount(),
                   counts.skippedDeletionCount()));
-      for (Map.Entry<String, Long> reason : counts.refusedByReason().entrySet()) {
+      for (Map.Entry<String, Long> reason : counts.refusalCountsByReason().entrySet()) {
         lines.add("  refused, " + reason.getKey() + ": " + reason.getValue());
       }
     }
@@ -166,7 +166,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
     for (CountItem scope : report.recordCountsPerFarmOrTable()) {
       lines.add(
           "%s %s: %d"
-              .formatted(scope.recordKind(), TerminalEscaper.escape(scope.scope()), scope.count()));
+              .formatted(scope.recordKind(), TerminalEscaper.escape(scope.farmOrTableName()), scope.count()));
     }
     report.notes().forEach(note -> lines.add("note: " + TerminalEscaper.escape(note)));
     return lines;

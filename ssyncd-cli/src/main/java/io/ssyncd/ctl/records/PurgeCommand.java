@@ -150,11 +150,11 @@ public final class PurgeCommand extends BaseCommand {
   private static String formatRecordCounts(PurgeResponse result) {
     long sum = 0;
     StringBuilder countsByScope = new StringBuilder();
-    for (ScopeCount scope : result.purgedCountsPerFarmOrTable()) {
+    for (ScopeCount scope : result.purgedRecordCountsPerFarmOrTable()) {
       sum += scope.recordCount();
       countsByScope.append(countsByScope.isEmpty() ? ": " : ", ");
       countsByScope.append(scope.recordKind()).append(' ');
-      countsByScope.append(TerminalEscaper.escape(scope.scope()));
+      countsByScope.append(TerminalEscaper.escape(scope.farmOrTableName()));
       countsByScope.append(' ').append(scope.recordCount());
     }
     return sum + (sum == 1 ? " record" : " records") + countsByScope;

@@ -36,11 +36,11 @@ public final class StartCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = sendStartRequest(context);
     boolean wasStopped =
-        new StartStopResponse(response.result()).wasReplicationStoppedBeforeRequest();
+        new StartStopResponse(response.result()).wasReplicationOffBeforeRequest();
     if (context.isJson()) {
       context.printVersionedJson(response.result());
     } else {
-      boolean already = !wasStopped && !feed.isHttp();
+      boolean already = !wasStopped && !feed.isPoundFarm();
       context.printTerminalOrLegacyText(
           formatLegacyStartMessage(wasStopped),
           (already ? "Already replicating " : "Started replicating ") + feed + ".");
@@ -49,7 +49,7 @@ public final class StartCommand extends BaseCommand {
   }
 
   private String formatLegacyStartMessage(boolean wasStopped) {
-    if (feed.isHttp()) {
+    if (feed.isPoundFarm()) {
       return (wasStopped ? "starting http sync service\n" : "") + "http farm added";
     }
     return wasStopped ? "" : feed.recordKind() + " sync service is already running";
@@ -63,7 +63,7 @@ public final class StartCommand extends BaseCommand {
     try {
       return context.sendRequest(feed.buildRequest("start"));
     } catch (ControlException e) {
-      if (feed.isHttp()
+      if (feed.isPoundFarm()
           && !context.isJson()
           && !context.isInteractive()
           && e.code().equals(ControlException.REFUSED)) {

@@ -34,7 +34,7 @@ public final class StopCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = context.sendRequest(feed.buildRequest("stop"));
     boolean wasStopped =
-        new StartStopResponse(response.result()).wasReplicationStoppedBeforeRequest();
+        new StartStopResponse(response.result()).wasReplicationOffBeforeRequest();
     if (context.isJson()) {
       context.printVersionedJson(response.result());
     } else if (wasStopped) {
@@ -43,7 +43,7 @@ public final class StopCommand extends BaseCommand {
           "Replication of " + feed + " was already stopped.");
     } else {
       context.printTerminalOrLegacyText(
-          feed.isHttp() ? "http farm removed" : "stopping " + feed.recordKind() + " sync service\n",
+          feed.isPoundFarm() ? "http farm removed" : "stopping " + feed.recordKind() + " sync service\n",
           "Stopped replicating " + feed + ".");
     }
     return response.exitCode();

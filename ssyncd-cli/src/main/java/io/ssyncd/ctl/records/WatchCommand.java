@@ -118,8 +118,8 @@ public final class WatchCommand extends BaseCommand {
         switch (op) {
           case "restored" -> "all records";
           case "clear" ->
-              item.hasScope()
-                  ? ReplicationRates.kindAndScopeLabel(item)
+              item.hasFarmOrTableName()
+                  ? ReplicationRates.formatKindAndFarmOrTableName(item)
                   : "all " + item.recordKind() + " records";
           default -> RecordText.describeLocationAndKey(item);
         };

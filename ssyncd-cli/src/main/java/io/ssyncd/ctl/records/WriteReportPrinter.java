@@ -60,9 +60,9 @@ final class WriteReportPrinter {
    * Returns the requested record kinds, plus any other kinds that the daemon included for {@code
    * write all}.
    */
-  private static Set<String> recordKindsCoveredByReport(WriteResponse report, ArrayNode kinds) {
+  private static Set<String> recordKindsCoveredByReport(WriteResponse report, ArrayNode requestedRecordKinds) {
     Set<String> written = new LinkedHashSet<>();
-    kinds.forEach(kind -> written.add(kind.asText()));
+    requestedRecordKinds.forEach(kind -> written.add(kind.asText()));
     report.reportsPerFarmOrTable().forEach(scope -> written.add(scope.recordKind()));
     written.addAll(report.errorCountsByRecordKind().keySet());
     return written;
@@ -144,7 +144,7 @@ final class WriteReportPrinter {
       lines.add(
           scope.recordKind()
               + " "
-              + TerminalEscaper.escape(scope.scope())
+              + TerminalEscaper.escape(scope.farmOrTableName())
               + ": "
               + formatCounts(scope, report.dryRun()));
       for (Map.Entry<String, Long> reason : scope.refusalCountsByReason().entrySet()) {
@@ -164,7 +164,7 @@ final class WriteReportPrinter {
   }
 
   private static String formatCounts(ScopeReportView scope, boolean dryRun) {
-    return scope.appliedRecordCount().orElse(0)
+    return scope.writtenRecordCount().orElse(0)
         + (dryRun ? " to write" : " written")
         + formatCountIfPositive(scope.unchangedRecordCount(), "already present")
         + formatCountIfPositive(scope.removedRecordCount(), dryRun ? "to remove" : "removed")
@@ -185,7 +185,7 @@ final class WriteReportPrinter {
     List<String> planned = scope.changesPlannedByDryRun();
     planned.forEach(each -> lines.add("  would " + TerminalEscaper.escape(each)));
     long all =
-        scope.appliedRecordCount().orElse(0)
+        scope.writtenRecordCount().orElse(0)
             + scope.removedRecordCount().orElse(0)
             + scope.localOnlyRecordCount().orElse(0);
     if (!planned.isEmpty() && all > planned.size()) {

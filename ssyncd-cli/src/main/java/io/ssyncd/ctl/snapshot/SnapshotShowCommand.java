@@ -78,7 +78,7 @@ final class SnapshotShowCommand extends BaseCommand {
             TextGrid.leftAlignedColumn(FarmAndTableStatusText.HEADING, 48),
             TextGrid.rightAlignedColumn("RECORDS", 12));
     for (ScopeCount each : saved.recordCountsPerFarmOrTable()) {
-      grid.addRow(each.recordKind(), each.scope(), each.recordCount());
+      grid.addRow(each.recordKind(), each.farmOrTableName(), each.recordCount());
     }
     return SavedSnapshotFile.describe(saved)
         + ", saved by "

@@ -48,13 +48,13 @@ public final class DigestCommand extends BaseCommand {
 
   static String formatReport(DigestResponse report) {
     StringBuilder out = new StringBuilder();
-    out.append("Comparison at log index ").append(report.logIndex()).append(": ");
+    out.append("Comparison at log index ").append(report.comparedAtLogIndex()).append(": ");
     out.append(TerminalEscaper.escape(report.overallComparisonResult())).append("\n\n");
     appendLine(out, "KIND", FarmAndTableStatusText.HEADING, "RECORDS", "DIGEST", "RESULT");
-    appendDigestComparisonRow(out, "all", "", report.members());
+    appendDigestComparisonRow(out, "all", "", report.memberDigests());
     for (FarmOrTableDigests scope : report.digestsPerFarmOrTable()) {
       appendDigestComparisonRow(
-          out, scope.recordKind(), TerminalEscaper.escape(scope.scope()), scope.members());
+          out, scope.recordKind(), TerminalEscaper.escape(scope.farmOrTableName()), scope.memberDigests());
     }
     return out.toString();
   }
@@ -64,7 +64,7 @@ public final class DigestCommand extends BaseCommand {
    * which most members agree. It then lists the members, grouped by comparison result.
    */
   private static void appendDigestComparisonRow(
-      StringBuilder out, String kind, String scope, List<MemberDigest> members) {
+      StringBuilder out, String kind, String farmOrTableName, List<MemberDigest> members) {
     MemberDigest agreeingMember = null;
     Map<String, List<String>> byResult = new LinkedHashMap<>();
     for (MemberDigest member : members) {
@@ -73,7 +73,7 @@ public final class DigestCommand extends BaseCommand {
       byResult
           .computeIfAbsent(result, unused -> new ArrayList<>())
           .add(
-              TerminalEscaper.escape(member.name())
+              TerminalEscaper.escape(member.memberName())
                   + (hasDifferentDigest(member) ? formatMemberDigest(member) : ""));
     }
     String results =
@@ -83,7 +83,7 @@ public final class DigestCommand extends BaseCommand {
     appendLine(
         out,
         kind,
-        scope,
+        farmOrTableName,
         agreeingMember != null && agreeingMember.hasRecordCount()
             ? Long.toString(agreeingMember.recordCount())
             : "",

@@ -33,8 +33,8 @@ public final class DatasetText {
               "",
               "  ",
               formatWhereDatasetIsWritable(dataset) + formatNewestSnapshot(dataset.snapshots())));
-      if (!dataset.originDescription().isEmpty()) {
-        out.append(WordWrapper.wrap("  ", "  ", dataset.originDescription()));
+      if (!dataset.reasonForBecomingWritable().isEmpty()) {
+        out.append(WordWrapper.wrap("  ", "  ", dataset.reasonForBecomingWritable()));
       }
       if (!dataset.replicas().isEmpty()) {
         out.append('\n').append(replicaTable(dataset));
@@ -48,7 +48,7 @@ public final class DatasetText {
                   + ". Move leadership to the host with the data. On that host, run:"));
       out.append(WordWrapper.wrap("  ", "  ", "ssyncdctl data start " + dataset.name()));
     }
-    for (String name : dataset.failingMembers()) {
+    for (String name : dataset.membersWithFailingReplication()) {
       out.append(
           WordWrapper.wrap(
               "! ",
@@ -73,11 +73,11 @@ public final class DatasetText {
         + dataset.lastWritableMemberName();
   }
 
-  private static String formatNewestSnapshot(List<DatasetSnapshotView> generations) {
-    if (generations.isEmpty()) {
+  private static String formatNewestSnapshot(List<DatasetSnapshotView> snapshots) {
+    if (snapshots.isEmpty()) {
       return "";
     }
-    DatasetSnapshotView last = generations.get(generations.size() - 1);
+    DatasetSnapshotView last = snapshots.get(snapshots.size() - 1);
     return ", newest snapshot "
         + last.name()
         + " taken at "
@@ -95,19 +95,19 @@ public final class DatasetText {
             TextGrid.rightAlignedColumn("BYTES BEHIND", 13));
     for (DatasetReplica copy : dataset.replicas()) {
       grid.addRow(
-          copy.member(),
+          copy.memberName(),
           copy.reachable() ? "yes" : "NO",
           copy.state(),
           copy.snapshotName(),
-          formatAge(copy).orElse("-"),
+          formatSnapshotAge(copy).orElse("-"),
           copy.bytesBehind());
     }
     return grid;
   }
 
-  private static Optional<String> formatAge(DatasetReplica copy) {
-    return copy.hasSnapshotAge()
-        ? Optional.of(TimeText.formatDuration(Duration.ofSeconds(copy.snapshotAgeSeconds())))
+  private static Optional<String> formatSnapshotAge(DatasetReplica replica) {
+    return replica.hasSnapshotAge()
+        ? Optional.of(TimeText.formatDuration(Duration.ofSeconds(replica.snapshotAgeSeconds())))
         : Optional.empty();
   }
 
@@ -118,12 +118,12 @@ public final class DatasetText {
       for (DatasetReplica copy : dataset.replicas()) {
         String state = copy.state();
         out.append("; ")
-            .append(copy.member())
+            .append(copy.memberName())
             .append(
                 state.equals("none")
                     ? " has no replica"
                     : state.equals("same") ? " up to date" : " " + state)
-            .append(formatAge(copy).map(age -> ", " + age + " old").orElse(""))
+            .append(formatSnapshotAge(copy).map(age -> ", " + age + " old").orElse(""))
             .append(copy.reachable() ? "" : ", unreachable");
       }
     }

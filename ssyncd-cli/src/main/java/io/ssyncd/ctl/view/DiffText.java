@@ -37,7 +37,7 @@ public final class DiffText {
           out,
           "%-8s %-26s %12d %12d  %s",
           scope.recordKind(),
-          TerminalEscaper.escape(scope.scope()),
+          TerminalEscaper.escape(scope.farmOrTableName()),
           scope.recordCountOnFirstMember(),
           scope.recordCountOnSecondMember(),
           scope.comparisonResult());
@@ -45,7 +45,7 @@ public final class DiffText {
     for (String rest : diff.differencesOtherThanRecords()) {
       appendLine(out, "%s", TerminalEscaper.escape(rest));
     }
-    for (RecordPair record : diff.records()) {
+    for (RecordPair record : diff.differingRecords()) {
       RecordView one = record.recordOnFirstMember();
       RecordView two = record.recordOnSecondMember();
       appendLine(out, "");
@@ -53,7 +53,7 @@ public final class DiffText {
       appendLine(out, "  %s: %s", first, formatRecordValue(one));
       appendLine(out, "  %s: %s", second, formatRecordValue(two));
     }
-    if (diff.hasMoreRecords()) {
+    if (diff.hasUnlistedDifferingRecords()) {
       appendLine(out, "");
       appendLine(out, "More records differ. Raise --limit to list them.");
     }
@@ -61,7 +61,7 @@ public final class DiffText {
   }
 
   private static String formatRecordKey(RecordView record) {
-    String scope = record.recordKind() + " " + TerminalEscaper.escape(record.scope()) + ": ";
+    String scope = record.recordKind() + " " + TerminalEscaper.escape(record.farmOrTableName()) + ": ";
     if (!record.hasKey()) {
       return scope + record.address();
     }

@@ -88,11 +88,11 @@ public final class FarmAndTableStatusText {
             TextGrid.leftAlignedColumn(HEADING, 38),
             TextGrid.rightAlignedColumn("RECORDS", 10),
             TextGrid.leftAlignedColumn("ON THIS HOST", 30));
-    rows.forEach(row -> grid.addRow(row.name(), row.recordCount(), formatLocalStateCell(row)));
+    rows.forEach(row -> grid.addRow(row.name(), row.recordCount(), formatStatusOnThisHost(row)));
     return grid;
   }
 
-  private static String formatLocalStateCell(FarmOrTableRow row) {
+  private static String formatStatusOnThisHost(FarmOrTableRow row) {
     if (row.source().isMissingFromResponse()) {
       return "";
     }
@@ -133,20 +133,20 @@ public final class FarmAndTableStatusText {
    * Returns whether a status entry stands for all xt_recent tables or all nftables maps, rather
    * than for a single farm, table or map.
    */
-  static boolean representsAllTablesOrMaps(ScopeView source) {
-    return source.scope().equals(Feed.ALL_TABLES)
-        && !source.recordKind().equals(RecordKindArgument.HTTP);
+  static boolean representsAllTablesOrMaps(ScopeView statusEntry) {
+    return statusEntry.farmOrTableName().equals(Feed.ALL_TABLES)
+        && !statusEntry.recordKind().equals(RecordKindArgument.HTTP);
   }
 
   /**
    * Returns the display name of a farm, table or map, or a label such as {@code nft (all maps)} for
    * an entry that stands for all tables or maps.
    */
-  static String formatFarmOrTableName(ScopeView source) {
-    String kind = source.recordKind();
-    return representsAllTablesOrMaps(source)
-        ? kind + " (" + RecordKindLabels.of(kind).allScopesLabel() + ")"
-        : ReplicationRates.kindAndScopeLabel(source);
+  static String formatFarmOrTableName(ScopeView statusEntry) {
+    String kind = statusEntry.recordKind();
+    return representsAllTablesOrMaps(statusEntry)
+        ? kind + " (" + RecordKindLabels.of(kind).allFarmsOrTablesLabel() + ")"
+        : ReplicationRates.formatKindAndFarmOrTableName(statusEntry);
   }
 
   private static String formatReplicationStateCell(SourceView source) {
@@ -169,7 +169,7 @@ public final class FarmAndTableStatusText {
     for (int i = 0; i < sources.size(); i++) {
       SourceView source = sources.get(i);
       String kind = source.recordKind();
-      String name = ReplicationRates.kindAndScopeLabel(source);
+      String name = ReplicationRates.formatKindAndFarmOrTableName(source);
       Long records = unlistedCounts.remove(name);
       // A status entry may cover all xt_recent tables or all nftables maps together. In that case,
       // the row shows the total record count of those tables or maps.
@@ -201,14 +201,14 @@ public final class FarmAndTableStatusText {
 
   private void appendUnreplicatedSessionNotes() {
     for (SourceView source : status.localChangeSourceStatuses()) {
-      if (source.localRecordsLeftUnreplicatedAtElection() > 0) {
+      if (source.unreplicatedPreexistingRecordCount() > 0) {
         out.append(
             WordWrapper.wrap(
                 "",
                 "  ",
-                ReplicationRates.kindAndScopeLabel(source)
+                ReplicationRates.formatKindAndFarmOrTableName(source)
                     + ": "
-                    + source.localRecordsLeftUnreplicatedAtElection()
+                    + source.unreplicatedPreexistingRecordCount()
                     + " sessions that were on this host before it became leader are not replicated"
                     + " until their clients send another request."));
       }
@@ -234,8 +234,8 @@ public final class FarmAndTableStatusText {
         if (rows++ < maxRows) {
           grid.addRow(
               TimeText.formatTimestamp(sink.lastWriteTime()),
-              ReplicationRates.kindAndScopeLabel(report),
-              MembersText.numberOrDash(report.appliedRecordCount()),
+              ReplicationRates.formatKindAndFarmOrTableName(report),
+              MembersText.numberOrDash(report.writtenRecordCount()),
               MembersText.numberOrDash(report.unchangedRecordCount()),
               MembersText.numberOrDash(report.removedRecordCount()),
               MembersText.numberOrDash(report.refusedRecordCount()),
@@ -258,7 +258,7 @@ public final class FarmAndTableStatusText {
                 "Writing "
                     + formatFarmOrTableName(sink)
                     + " has failed since "
-                    + TimeText.formatTimestamp(sink.stateSince())
+                    + TimeText.formatTimestamp(sink.lastStateChangeTime())
                     + ": "
                     + sink.lastError()));
       }

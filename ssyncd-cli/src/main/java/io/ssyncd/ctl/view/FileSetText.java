@@ -41,7 +41,7 @@ public final class FileSetText {
         if (!member.problem().isEmpty()) {
           out.append(
               WordWrapper.wrap(
-                  "! " + ColumnText.abbreviateName(member.name()) + ": ", "  ", member.problem()));
+                  "! " + ColumnText.abbreviateName(member.memberName()) + ": ", "  ", member.problem()));
         }
       }
     }
@@ -86,7 +86,7 @@ public final class FileSetText {
     for (MemberFileSetView member : fileSet.members()) {
       boolean reachable = member.reachable();
       grid.addRow(
-          member.name(),
+          member.memberName(),
           !reachable ? "unknown" : member.matchesCurrentVersion() ? "yes" : "NO",
           member.versionNumber() == 0 ? "-" : Long.toString(member.versionNumber()),
           member.digest().replaceFirst("^(.{12}).*", "$1"),
@@ -125,9 +125,9 @@ public final class FileSetText {
   /** Formats the output of {@code ssyncdctl files dismiss}. */
   public static String formatDismissResult(FilesDismissResponse result) {
     StringBuilder out = new StringBuilder();
-    for (MemberDismissResult member : result.members()) {
+    for (MemberDismissResult member : result.memberResults()) {
       int count = member.conflictCopyCount();
-      String copies = member.name() + ": " + count + (count == 1 ? " copy" : " copies");
+      String copies = member.memberName() + ": " + count + (count == 1 ? " copy" : " copies");
       out.append(
           WordWrapper.wrap(
               "",
@@ -162,7 +162,7 @@ public final class FileSetText {
                     + ColumnText.alignLeft(version.author(), 12)
                     + " ",
                 " ".repeat(14),
-                formatOutcome(version, current)
+                formatVersionState(version, current)
                     + (note.isEmpty() ? "" : "; " + note)
                     + (reason.isEmpty() ? "" : ": " + reason)));
       }
@@ -175,7 +175,7 @@ public final class FileSetText {
     return rows == 0 ? "No stored version of the file set was found.\n" : out.toString();
   }
 
-  private static String formatOutcome(FileSetVersionView version, long currentVersionNumber) {
+  private static String formatVersionState(FileSetVersionView version, long currentVersionNumber) {
     if (version.number() == currentVersionNumber) {
       return "LIVE";
     }

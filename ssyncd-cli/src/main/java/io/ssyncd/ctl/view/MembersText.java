@@ -32,7 +32,7 @@ public final class MembersText {
           member.state(),
           member.reachable() ? "yes" : "NO",
           numberOrDash(member.appliedIndex()),
-          lagOrDash(member, member.lagEntries()),
+          lagOrDash(member, member.lagInLogEntries()),
           member.reachable() ? formatClockOffset(member.clockOffsetMs()) : "-",
           member.address());
     }

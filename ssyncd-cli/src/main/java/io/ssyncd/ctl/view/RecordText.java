@@ -15,7 +15,7 @@ public final class RecordText {
    * client}.
    */
   public static String describeLocationAndKey(RecordView record) {
-    String scope = ReplicationRates.kindAndScopeLabel(record);
+    String scope = ReplicationRates.formatKindAndFarmOrTableName(record);
     if (record.hasListener()) {
       return scope
           + ", "

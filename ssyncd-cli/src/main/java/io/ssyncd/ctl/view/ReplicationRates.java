@@ -30,14 +30,14 @@ public record ReplicationRates(
     double seconds = Math.max(1e-3, interval.toNanos() / 1e9);
     Map<String, Long> earlier = new HashMap<>();
     before
-        .sourceStatuses()
-        .forEach(feed -> earlier.put(kindAndScopeLabel(feed), feed.eventCount().orElse(0)));
+        .localChangeSourceStatuses()
+        .forEach(feed -> earlier.put(formatKindAndFarmOrTableName(feed), feed.eventCount().orElse(0)));
     Map<String, Double> events = new HashMap<>();
-    for (SourceView feed : after.sourceStatuses()) {
+    for (SourceView feed : after.localChangeSourceStatuses()) {
       long now = feed.eventCount().orElse(0);
       events.put(
-          kindAndScopeLabel(feed),
-          increasePerSecond(earlier.getOrDefault(kindAndScopeLabel(feed), now), now, seconds));
+          formatKindAndFarmOrTableName(feed),
+          increasePerSecond(earlier.getOrDefault(formatKindAndFarmOrTableName(feed), now), now, seconds));
     }
     return new ReplicationRates(
         interval,
@@ -50,8 +50,8 @@ public record ReplicationRates(
   /**
    * Returns the record kind followed by the name of the farm, table or map, such as "http shop".
    */
-  public static String kindAndScopeLabel(ScopeView scopeView) {
-    return scopeView.recordKind() + " " + scopeView.scope();
+  public static String formatKindAndFarmOrTableName(ScopeView scopeView) {
+    return scopeView.recordKind() + " " + scopeView.farmOrTableName();
   }
 
   public double totalEventsPerSecond() {

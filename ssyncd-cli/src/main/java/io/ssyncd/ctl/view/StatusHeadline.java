@@ -77,7 +77,7 @@ final class StatusHeadline {
         faults.add(name + " is in maintenance mode.");
       } else if (problem.isPresent()) {
         faults.add(describeFault(name, isLeader, member.isWitness(), problem.get()));
-      } else if (!isLeader && ReadinessSummary.formatReadinessCell(member).equals("ready")) {
+      } else if (!isLeader && ReadinessSummary.formatFailoverReadiness(member).equals("ready")) {
         ready.add(name);
       }
     }

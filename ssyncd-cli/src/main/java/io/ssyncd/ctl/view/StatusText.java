@@ -113,7 +113,7 @@ public final class StatusText {
   }
 
   private String formatTimeInCurrentState() {
-    String since = status.stateSince();
+    String since = status.lastStateChangeTime();
     try {
       Duration age = Duration.between(Instant.parse(since), now);
       return " since "
@@ -196,7 +196,7 @@ public final class StatusText {
         grid.addRowWrappingLastCell(
             member.name(),
             MembersText.roleLabel(member),
-            ReadinessSummary.formatReadinessCell(member),
+            ReadinessSummary.formatFailoverReadiness(member),
             formatLastContact(member),
             member.address());
       }
@@ -230,7 +230,7 @@ public final class StatusText {
             member.name(),
             member.state(),
             MembersText.numberOrDash(member.appliedIndex()),
-            MembersText.lagOrDash(member, member.lagEntries()),
+            MembersText.lagOrDash(member, member.lagInLogEntries()),
             MembersText.lagOrDash(member, member.lagMs()));
       }
     }
@@ -245,7 +245,7 @@ public final class StatusText {
   private void appendStandbySyncStatus(boolean verbose) {
     for (StandbySyncStatus sink : status.standbySyncStatuses()) {
       boolean paused = sink.isPaused();
-      String lag = sink.lagEntries() + " log entries behind";
+      String lag = sink.lagInLogEntries() + " log entries behind";
       String text =
           "Standby sync of "
               + FarmAndTableStatusText.formatFarmOrTableName(sink)

@@ -117,7 +117,7 @@ public final class TopScreenFormatter {
             member.state(),
             member.reachable() ? "yes" : "NO",
             MembersText.numberOrDash(member.appliedIndex()),
-            MembersText.lagOrDash(member, member.lagEntries()),
+            MembersText.lagOrDash(member, member.lagInLogEntries()),
             MembersText.lagOrDash(member, member.lagMs()));
       }
     }
@@ -138,10 +138,10 @@ public final class TopScreenFormatter {
 
   private List<FarmOrTableRow> buildRowsSortedByRecordCount() {
     Map<String, SourceView> feeds = new HashMap<>();
-    top.sourceStatuses().forEach(feed -> feeds.put(ReplicationRates.kindAndScopeLabel(feed), feed));
+    top.localChangeSourceStatuses().forEach(feed -> feeds.put(ReplicationRates.formatKindAndFarmOrTableName(feed), feed));
     List<FarmOrTableRow> all = new ArrayList<>();
-    for (ScopeCount scope : top.recordCountsByScope()) {
-      SourceView feed = feeds.remove(ReplicationRates.kindAndScopeLabel(scope));
+    for (ScopeCount scope : top.recordCountsPerFarmOrTable()) {
+      SourceView feed = feeds.remove(ReplicationRates.formatKindAndFarmOrTableName(scope));
       all.add(
           new FarmOrTableRow(
               scope, scope.recordCount(), feed == null ? SourceView.emptyView() : feed));
@@ -157,13 +157,13 @@ public final class TopScreenFormatter {
     }
     all.sort(
         Comparator.comparing((FarmOrTableRow row) -> -row.recordCount())
-            .thenComparing(row -> ReplicationRates.kindAndScopeLabel(row.scope())));
+            .thenComparing(row -> ReplicationRates.formatKindAndFarmOrTableName(row.scope())));
     return all;
   }
 
   private long totalRecordsOfKind(String kind) {
     long total = 0;
-    for (ScopeCount scope : top.recordCountsByScope()) {
+    for (ScopeCount scope : top.recordCountsPerFarmOrTable()) {
       total += scope.recordKind().equals(kind) ? scope.recordCount() : 0;
     }
     return total;
@@ -203,7 +203,7 @@ public final class TopScreenFormatter {
               ? ReplicationRates.formatRate(
                   rates
                       .eventsPerSecondByFarmOrTable()
-                      .getOrDefault(ReplicationRates.kindAndScopeLabel(feed), 0.0))
+                      .getOrDefault(ReplicationRates.formatKindAndFarmOrTableName(feed), 0.0))
               : "");
     }
     out.append(grid);
@@ -226,7 +226,7 @@ public final class TopScreenFormatter {
     for (RecordCountPerBackend backend : backends) {
       if (rows++ < maxRows) {
         grid.addRow(
-            backend.scope(),
+            backend.farmOrTableName(),
             backend.hasListenerPort() ? Long.toString(backend.listenerPort()) : "-",
             !backend.hasService()
                 ? ""

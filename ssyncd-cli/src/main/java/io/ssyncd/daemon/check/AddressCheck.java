@@ -37,7 +37,7 @@ final class AddressCheck {
 
   List<Warning> warnings() {
     boolean spansHosts =
-        resolved.values().stream().anyMatch(AddressCheck::dnsResultImpliesMultiHostCluster);
+        resolved.values().stream().anyMatch(AddressCheck::suggestsMembersRunOnDifferentHosts);
     List<Warning> all = new ArrayList<>();
     log.members()
         .forEach((name, at) -> checkMemberAddress(name, at, spansHosts).ifPresent(all::add));
@@ -49,11 +49,11 @@ final class AddressCheck {
    * the case if the name is unknown, or resolves to an address other than a loopback or wildcard
    * address. A lookup that timed out returns false.
    */
-  private static boolean dnsResultImpliesMultiHostCluster(HostLookup.Result result) {
-    return result
+  private static boolean suggestsMembersRunOnDifferentHosts(HostLookup.Result dnsResult) {
+    return dnsResult
         .address()
         .map(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())
-        .orElse(!result.timedOut());
+        .orElse(!dnsResult.timedOut());
   }
 
   private Optional<Warning> checkMemberAddress(

@@ -72,11 +72,11 @@ final class DatasetHandlers {
     reply.sendResult(healthy ? ExitCode.OK : ExitCode.REFUSED, DatasetJson.statusDocument(wanted));
   }
 
-  private static boolean isHealthy(DatasetStatus set) {
-    return set.liveMember() != null
-        && set.serving()
-        && set.failingMembers().isEmpty()
-        && set.replicas().stream()
+  private static boolean isHealthy(DatasetStatus dataset) {
+    return dataset.liveMember() != null
+        && dataset.serving()
+        && dataset.failingMembers().isEmpty()
+        && dataset.replicas().stream()
             .allMatch(copy -> copy.reachable() && copy.state() == DatasetStatus.State.SAME);
   }
 

@@ -69,7 +69,7 @@ public final class DatasetServiceFactory {
     }
 
     @Override
-    public void onDatasetLive(String set) {
+    public void onDatasetBecameWritable(String set) {
       hooks.onDatasetBecameWritable(set);
     }
   }

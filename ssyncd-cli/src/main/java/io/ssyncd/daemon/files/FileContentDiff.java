@@ -149,6 +149,6 @@ final class FileContentDiff {
   private boolean isUnreadableByClient(@Nullable TreeEntry file, FileReadPermissions permissions) {
     return file != null
         && requiredReadBits != 0
-        && (permissions.maskOfWhoCanReadFile(file) & requiredReadBits) == 0;
+        && (permissions.effectiveReadPermissionBits(file) & requiredReadBits) == 0;
   }
 }

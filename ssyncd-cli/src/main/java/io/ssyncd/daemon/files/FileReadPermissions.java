@@ -33,13 +33,13 @@ final class FileReadPermissions {
    * @param root the file set's directory on this host
    */
   FileReadPermissions(Path root, Manifest tree) {
-    readBitsByDirectory.put("", maskOfWhoCanEnterDirectoryAndAncestors(root));
+    readBitsByDirectory.put("", readBitsAllowedByDirectoryAndAncestors(root));
     for (TreeEntry entry : tree.entries()) {
       if (entry.type() == TreeEntry.Type.DIRECTORY) {
         // Reading a file requires execute (x) permission on its directory. Convert the directory's
         // x bits to read (r) bits, so that they can be ANDed with the file's mode.
         int searchBits = (entry.mode() << 2) & (GROUP | OTHERS);
-        readBitsByDirectory.put(entry.path(), maskOfWhoCanEnterParentDirectory(entry) & searchBits);
+        readBitsByDirectory.put(entry.path(), readBitsAllowedByParentDirectory(entry) & searchBits);
       }
     }
   }
@@ -48,20 +48,20 @@ final class FileReadPermissions {
    * Returns who besides the owner can read the file, as a mask of {@link #GROUP} and {@link
    * #OTHERS}. The result takes the permissions of the file's parent directories into account.
    */
-  int maskOfWhoCanReadFile(TreeEntry file) {
-    return file.mode() & maskOfWhoCanEnterParentDirectory(file);
+  int effectiveReadPermissionBits(TreeEntry file) {
+    return file.mode() & readBitsAllowedByParentDirectory(file);
   }
 
   /**
    * Returns who can enter the entry's parent directory, as a mask of {@link #GROUP} and {@link
    * #OTHERS}. Returns 0 (only the owner) if no mask has been computed for that directory.
    */
-  private int maskOfWhoCanEnterParentDirectory(TreeEntry entry) {
+  private int readBitsAllowedByParentDirectory(TreeEntry entry) {
     int slash = entry.path().lastIndexOf('/');
     return readBitsByDirectory.getOrDefault(slash < 0 ? "" : entry.path().substring(0, slash), 0);
   }
 
-  private static int maskOfWhoCanEnterDirectoryAndAncestors(Path root) {
+  private static int readBitsAllowedByDirectoryAndAncestors(Path root) {
     int readBits = GROUP | OTHERS;
     try {
       for (Path at = root.toRealPath(); at != null; at = at.getParent()) {

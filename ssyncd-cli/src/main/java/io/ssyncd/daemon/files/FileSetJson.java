@@ -22,9 +22,9 @@ final class FileSetJson {
    * Returns whether the file set has a current version and every member is reachable and matches
    * that version.
    */
-  static boolean isInSync(FileSetStatus set) {
-    return set.current() != null
-        && set.members().stream().allMatch(member -> member.reachable() && member.inSync());
+  static boolean isInSyncOnAllMembers(FileSetStatus fileSet) {
+    return fileSet.current() != null
+        && fileSet.members().stream().allMatch(member -> member.reachable() && member.inSync());
   }
 
   /** Returns the JSON output of {@code files status}. */
@@ -36,7 +36,7 @@ final class FileSetJson {
           list.addObject()
               .put("name", set.set().name())
               .put("path", set.set().path().toString())
-              .put("equal", isInSync(set));
+              .put("equal", isInSyncOnAllMembers(set));
       node.set("current", versionJsonOrNull(set.current()));
       node.set("coming", versionJsonOrNull(set.versionBeingRolledOut()));
       ArrayNode members = node.putArray("members");
@@ -64,7 +64,7 @@ final class FileSetJson {
     ArrayNode list = JSON.arrayNode();
     for (FileSetStatus set : sets) {
       FileSetVersion current = set.current();
-      ObjectNode node = list.addObject().put("name", set.set().name()).put("equal", isInSync(set));
+      ObjectNode node = list.addObject().put("name", set.set().name()).put("equal", isInSyncOnAllMembers(set));
       node.put("number", current == null ? null : current.number());
       node.put("at", current == null ? null : formatTime(current.atMs()));
       node.put("author", current == null ? null : current.author());
@@ -81,7 +81,7 @@ final class FileSetJson {
   }
 
   /** Returns a top-level JSON document that describes one file set version. */
-  static ObjectNode versionDocument(FileSetVersion version) {
+  static ObjectNode versionAsTopLevelJson(FileSetVersion version) {
     return JSON.objectNode().put("version", 1).setAll(versionJson(version));
   }
 

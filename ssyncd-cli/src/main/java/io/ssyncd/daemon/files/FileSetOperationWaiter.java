@@ -36,7 +36,7 @@ final class FileSetOperationWaiter {
       } catch (TimeoutException notYet) {
         reply.sendProgress(progress.get());
       } catch (ExecutionException e) {
-        throw rethrowIfReportableToClient(e.getCause() == null ? e : e.getCause());
+        throw rethrowExpectedFailureOrWrapBug(e.getCause() == null ? e : e.getCause());
       }
     }
   }
@@ -46,7 +46,7 @@ final class FileSetOperationWaiter {
    *
    * @return for an unexpected failure (a bug), an IllegalStateException for the caller to throw
    */
-  private static IllegalStateException rethrowIfReportableToClient(Throwable cause)
+  private static IllegalStateException rethrowExpectedFailureOrWrapBug(Throwable cause)
       throws RefusedException, LogUnavailableException {
     if (cause instanceof RefusedException refused) {
       throw refused;

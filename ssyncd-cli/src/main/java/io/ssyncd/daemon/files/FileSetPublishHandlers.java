@@ -125,7 +125,7 @@ final class FileSetPublishHandlers {
                 reply);
         reply.sendResult(
             ExitCode.OK,
-            FileSetJson.versionDocument(written).put("set", name).put("result", "last-known"));
+            FileSetJson.versionAsTopLevelJson(written).put("set", name).put("result", "last-known"));
         return;
       }
       long version = request.path("number").asLong();
@@ -157,7 +157,7 @@ final class FileSetPublishHandlers {
     boolean succeeded = !result.equals("dropped") && !result.equals("back");
     reply.sendResult(
         succeeded ? ExitCode.OK : ExitCode.REFUSED,
-        FileSetJson.versionDocument(outcome).put("set", name).put("result", result));
+        FileSetJson.versionAsTopLevelJson(outcome).put("set", name).put("result", result));
   }
 
   /**

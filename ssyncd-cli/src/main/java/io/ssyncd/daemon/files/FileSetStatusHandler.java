@@ -56,7 +56,7 @@ public final class FileSetStatusHandler implements ControlHandler {
         return;
       }
     }
-    boolean equal = wanted.stream().allMatch(FileSetJson::isInSync);
+    boolean equal = wanted.stream().allMatch(FileSetJson::isInSyncOnAllMembers);
     reply.sendResult(equal ? ExitCode.OK : ExitCode.REFUSED, FileSetJson.statusDocument(wanted));
   }
 }

@@ -64,13 +64,13 @@ public final class ImportHandler implements ControlHandler {
   }
 
   /** Returns the progress of the running import, or empty if no import is running. */
-  Optional<ImportReport> currentReport() {
+  Optional<ImportReport> runningImportReport() {
     return Optional.ofNullable(running).map(ImportRun::report);
   }
 
   /** Returns the progress of the running import, or else the final report of the last import. */
   Optional<ImportReport> latestReport() {
-    return currentReport().or(() -> Optional.ofNullable(last));
+    return runningImportReport().or(() -> Optional.ofNullable(last));
   }
 
   @Override
@@ -88,7 +88,7 @@ public final class ImportHandler implements ControlHandler {
                 () ->
                     new IllegalArgumentException(
                         "the legacy master's address " + HostPort.EXPECTED));
-    Until until = parseStopCondition(request);
+    Until until = parseImportStopCondition(request);
     ImportOptions importOptions = options.get();
     int hz = request.path("hz").asInt(importOptions.jiffiesPerSecond());
     if (hz < MIN_HZ || hz > MAX_HZ) {
@@ -165,7 +165,7 @@ public final class ImportHandler implements ControlHandler {
     }
   }
 
-  private static Until parseStopCondition(ObjectNode request) {
+  private static Until parseImportStopCondition(ObjectNode request) {
     if (request.path("follow").asBoolean()) {
       return new Until(End.NEVER, Duration.ZERO);
     }

@@ -145,15 +145,15 @@ public final class LegacyCommandTranslator {
                       : "error writing recent data"));
       case MODE ->
           response.add(
-              dispatchAndCaptureReply(newRequest("mode"), item -> {})
+              dispatchAndCaptureReply(newControlRequest("mode"), item -> {})
                   .result()
                   .path("mode")
                   .asText("error"));
       case SWITCH_MASTER ->
-          dispatchAndCaptureReply(newRequest("switch").put("to", "master"), item -> {});
+          dispatchAndCaptureReply(newControlRequest("switch").put("to", "master"), item -> {});
       case SWITCH_BACKUP ->
-          dispatchAndCaptureReply(newRequest("switch").put("to", "backup"), item -> {});
-      case QUIT -> dispatchAndCaptureReply(newRequest("quit"), item -> {});
+          dispatchAndCaptureReply(newControlRequest("switch").put("to", "backup"), item -> {});
+      case QUIT -> dispatchAndCaptureReply(newControlRequest("quit"), item -> {});
       case UNKNOWN -> response.add("Command no found\n");
     }
   }
@@ -169,20 +169,20 @@ public final class LegacyCommandTranslator {
     return unknown ? "table doesn't exist" : "error " + failureVerb + " table";
   }
 
-  private static ObjectNode newRequest(String verb) {
+  private static ObjectNode newControlRequest(String verb) {
     return JsonNodeFactory.instance.objectNode().put("verb", verb);
   }
 
   private static ObjectNode newRequestForRecordKind(
-      String verb, String kind, @Nullable String scope) {
-    ObjectNode request = newRequest(verb).put("kind", kind);
-    return scope == null ? request : request.put("scope", scope);
+      String verb, String kind, @Nullable String farmOrTable) {
+    ObjectNode request = newControlRequest(verb).put("kind", kind);
+    return farmOrTable == null ? request : request.put("scope", farmOrTable);
   }
 
-  private static ObjectNode buildWriteRequest(String kind, @Nullable String scope) {
-    ObjectNode request = newRequest("write");
-    request.putArray("kinds").add(kind);
-    return scope == null ? request : request.put("scope", scope);
+  private static ObjectNode buildWriteRequest(String recordKind, @Nullable String farmOrTable) {
+    ObjectNode request = newControlRequest("write");
+    request.putArray("kinds").add(recordKind);
+    return farmOrTable == null ? request : request.put("scope", farmOrTable);
   }
 
   private CapturedReply dispatchAndCaptureReply(ObjectNode request, Consumer<JsonNode> itemConsumer)

@@ -157,7 +157,7 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
   public List<Warning> warnings() {
     List<Warning> all = new ArrayList<>();
     imports
-        .currentReport()
+        .runningImportReport()
         .filter(report -> !report.connected() && report.seconds() > 5)
         .ifPresent(
             report ->

@@ -45,11 +45,11 @@ public final class DatasetCollector implements MultiCollector {
         .build();
   }
 
-  private static Stream<Point> replicaAgeSamples(DatasetStatus set) {
+  private static Stream<Point> replicaAgeSamples(DatasetStatus dataset) {
     Stream.Builder<Point> ages = Stream.builder();
-    for (DatasetStatus.Replica copy : set.replicas()) {
+    for (DatasetStatus.Replica copy : dataset.replicas()) {
       if (copy.timeSinceInSync() != null) {
-        Labels labels = Labels.of("set", set.name(), "member", copy.member());
+        Labels labels = Labels.of("set", dataset.name(), "member", copy.member());
         ages.add(new Point(copy.timeSinceInSync().toMillis() / 1e3, labels));
       }
     }

@@ -19,11 +19,11 @@ final class MetricsBuilder {
   /** One sample of a metric, with its labels. */
   record Point(double value, Labels labels) {
     Point(double value, Feed feed) {
-      this(value, MetricsBuilder.labelsForFarmOrTables(feed));
+      this(value, MetricsBuilder.labelsOf(feed));
     }
   }
 
-  static Labels labelsForFarmOrTables(Feed feed) {
+  static Labels labelsOf(Feed feed) {
     return Labels.of("kind", feed.kind().word(), "feed", feed.name());
   }
 

@@ -31,7 +31,7 @@ final class SinkMetrics {
                             state ->
                                 new Point(
                                     feed.sink().state().equals(state) ? 1 : 0,
-                                    MetricsBuilder.labelsForFarmOrTables(feed.feed())
+                                    MetricsBuilder.labelsOf(feed.feed())
                                         .add("state", state)))));
     builder.gauge(
         "ssyncd_sink_state_since_timestamp_seconds",

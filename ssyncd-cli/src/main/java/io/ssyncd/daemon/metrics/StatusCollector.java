@@ -108,7 +108,7 @@ final class StatusCollector implements MultiCollector {
     addMemberMetrics(now, all);
     ReadinessMetrics.addToScrape(now, all);
     addPoundAndKernelSourceMetrics(now, all);
-    addMetricForUnreplicatedExistingRecords(now, all);
+    addPreexistingRecordsExcludedGauge(now, all);
     RecordKindSpecificMetrics.addAllToScrape(now.feeds(), all);
     SinkMetrics.addToScrape(now, all);
     addQueueMetrics(now, all);
@@ -195,7 +195,7 @@ final class StatusCollector implements MultiCollector {
         status.feeds().stream().map(f -> new Point(f.malformed(), f.feed())));
   }
 
-  private static void addMetricForUnreplicatedExistingRecords(
+  private static void addPreexistingRecordsExcludedGauge(
       NodeStatus status, MetricsBuilder builder) {
     builder.gauge(
         "ssyncd_feed_not_adopted",

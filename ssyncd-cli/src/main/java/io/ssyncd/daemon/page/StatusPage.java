@@ -155,9 +155,9 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
     return HttpResponseBody.of("text/plain", text);
   }
 
-  private static String formatAddress(InetSocketAddress here) {
-    String address = here.getAddress().getHostAddress();
-    return (address.contains(":") ? "[" + address + "]" : address) + ":" + here.getPort();
+  private static String formatAddress(InetSocketAddress socketAddress) {
+    String address = socketAddress.getAddress().getHostAddress();
+    return (address.contains(":") ? "[" + address + "]" : address) + ":" + socketAddress.getPort();
   }
 
   @Override

@@ -45,9 +45,9 @@ final class TimeSeriesHistory {
    *
    * @param monotonicMs the sample time on a monotonic clock
    * @param now the wall-clock time to display
-   * @param values the values by series name; negative if unknown
+   * @param valuesBySeriesName the values by series name; negative if unknown
    */
-  synchronized void add(long monotonicMs, Instant now, Map<List<String>, Long> values) {
+  synchronized void add(long monotonicMs, Instant now, Map<List<String>, Long> valuesBySeriesName) {
     long currentStep = monotonicMs / stepMs;
     int elapsedSteps = step < 0 ? 1 : (int) Math.min(STEPS, currentStep - step);
     seriesByName.values().forEach(each -> shiftLeft(each, elapsedSteps));
@@ -55,18 +55,18 @@ final class TimeSeriesHistory {
     step = currentStep;
     at = now;
     seriesByName.forEach(
-        (name, each) -> each[STEPS - 1] = clampToStorableRange(values.getOrDefault(name, 0L)));
+        (name, each) -> each[STEPS - 1] = clampToStorableRange(valuesBySeriesName.getOrDefault(name, 0L)));
     seriesByName
         .entrySet()
         .removeIf(
-            each -> !values.containsKey(each.getKey()) && hasNoPositiveValue(each.getValue()));
-    values.entrySet().stream()
+            each -> !valuesBySeriesName.containsKey(each.getKey()) && hasNoPositiveValue(each.getValue()));
+    valuesBySeriesName.entrySet().stream()
         .filter(each -> !seriesByName.containsKey(each.getKey()))
         .sorted(TOTALS_THEN_LARGEST_FIRST)
         .limit(MAX_SERIES - seriesByName.size())
         .forEach(each -> seriesByName.put(each.getKey(), newSeries(each.getValue())));
     omittedSeries =
-        values.keySet().stream().filter(name -> !seriesByName.containsKey(name)).count();
+        valuesBySeriesName.keySet().stream().filter(name -> !seriesByName.containsKey(name)).count();
   }
 
   private static boolean hasNoPositiveValue(int[] values) {

@@ -152,7 +152,7 @@ final class PairBackupStartup {
   }
 
   /** Returns a message that explains why the backup is still waiting for the master. */
-  String waitReason() {
+  String waitingForMasterMessage() {
     return "Waiting for the master at " + master.text() + ": " + lastJoinFailure;
   }
 }

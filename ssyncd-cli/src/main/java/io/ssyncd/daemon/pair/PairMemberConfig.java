@@ -271,7 +271,7 @@ record PairMemberConfig(
     StringBuilder text = new StringBuilder();
     appendSetting(text, "node", name);
     appendSetting(text, "data-dir", options.dataDir().toAbsolutePath().toString());
-    appendSetting(text, "control.socket", options.socket().toAbsolutePath().toString());
+    appendSetting(text, "control.socket", options.controlSocketPath().toAbsolutePath().toString());
     appendSetting(text, "cluster.name", cluster);
     members.forEach(
         (member, at) -> {

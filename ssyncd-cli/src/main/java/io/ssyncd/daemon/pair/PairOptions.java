@@ -197,7 +197,7 @@ public final class PairOptions {
   }
 
   /** Returns the path of the control socket. */
-  public Path socket() {
+  public Path controlSocketPath() {
     return socket;
   }
 

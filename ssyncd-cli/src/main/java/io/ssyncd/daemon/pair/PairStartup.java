@@ -73,7 +73,7 @@ public final class PairStartup {
       long waited = System.nanoTime() - began;
       boolean stillRunning =
           waited >= PING_PREVIOUS_DAEMON_AFTER.toNanos()
-              && LocalControlQuery.send(options.socket(), "ping").isPresent();
+              && LocalControlQuery.send(options.controlSocketPath(), "ping").isPresent();
       if (stillRunning || waited >= PREVIOUS_DAEMON_TIMEOUT.toNanos()) {
         throw new PairStartupException(
             ExitCode.TRY_AGAIN,
@@ -85,11 +85,11 @@ public final class PairStartup {
     }
   }
 
-  private static boolean isLocked(Path lock) {
-    if (!Files.exists(lock)) {
+  private static boolean isLocked(Path lockFile) {
+    if (!Files.exists(lockFile)) {
       return false;
     }
-    try (FileChannel channel = FileChannel.open(lock, StandardOpenOption.WRITE)) {
+    try (FileChannel channel = FileChannel.open(lockFile, StandardOpenOption.WRITE)) {
       FileLock free = channel.tryLock();
       return free == null;
     } catch (IOException e) {
@@ -105,14 +105,14 @@ public final class PairStartup {
     CountDownLatch quit = new CountDownLatch(1);
     try (ControlSocket control =
         new ControlSocket(
-            options.socket(),
+            options.controlSocketPath(),
             PosixFilePermissions.fromString("rw-rw----"),
             Optional.empty(),
             new NotInClusterHandler(
                 HostNetwork.defaultMemberName(),
                 null,
                 WarningCatalogue.NOT_A_MEMBER.code(),
-                backupStartup::waitReason,
+                backupStartup::waitingForMasterMessage,
                 quit::countDown))) {
       control.start();
       onControlSocketReady.run();

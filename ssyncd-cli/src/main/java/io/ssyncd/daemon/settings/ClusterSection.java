@@ -44,11 +44,11 @@ final class ClusterSection {
   /**
    * Reads and validates the configuration section {@code cluster}.
    *
-   * @param node this member's name
+   * @param memberName this member's name
    * @return empty if the name is not in the member list, in which case a configuration error has
    *     been recorded
    */
-  Optional<LogConfig> read(ConfigSection cluster, ConfigSection ssyncd, String node, Path dataDir) {
+  Optional<LogConfig> read(ConfigSection cluster, ConfigSection rootSection, String memberName, Path dataDir) {
     String name = cluster.string("name", "ssyncd");
     SortedMap<String, LogConfig.MemberAddress> members = readMembers(cluster);
     Duration election =
@@ -74,8 +74,8 @@ final class ClusterSection {
     cluster.has("digest-interval");
     cluster.has("clock-limit");
     Optional<MemberName> self =
-        SettingsFile.isValidName(name) && members.containsKey(node)
-            ? Optional.of(new MemberName(name, node))
+        SettingsFile.isValidName(name) && members.containsKey(memberName)
+            ? Optional.of(new MemberName(name, memberName))
             : Optional.empty();
     Optional<SharedKey> key = TransportSecuritySettings.readSharedKey(cluster);
     Optional<TlsFiles> tls =
@@ -88,14 +88,14 @@ final class ClusterSection {
               + "\"");
     }
     cluster.reportUnknownKeys();
-    if (!node.isEmpty() && !members.isEmpty() && !members.containsKey(node)) {
-      ssyncd.wrong("node", "must be one of the names in cluster.members: " + members.keySet());
+    if (!memberName.isEmpty() && !members.isEmpty() && !members.containsKey(memberName)) {
+      rootSection.wrong("node", "must be one of the names in cluster.members: " + members.keySet());
     }
-    if (!members.containsKey(node)) {
+    if (!members.containsKey(memberName)) {
       return Optional.empty();
     }
     LogConfig plain =
-        new LogConfig(node, dataDir.resolve("log"), name, members, election, heartbeat, durability)
+        new LogConfig(memberName, dataDir.resolve("log"), name, members, election, heartbeat, durability)
             .withAllow(allow);
     return Optional.of(tls.map(plain::withTls).or(() -> key.map(plain::withKey)).orElse(plain));
   }

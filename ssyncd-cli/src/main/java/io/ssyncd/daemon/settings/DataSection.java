@@ -30,14 +30,14 @@ final class DataSection {
   /**
    * Reads and validates the configuration section {@code data}.
    *
-   * @param log the cluster configuration; null if this node is not in the member list, which has
+   * @param clusterConfig the cluster configuration; null if this node is not in the member list, which has
    *     already been recorded as an error
    * @param reservedPaths the paths already used by the daemon's own files and by file sets
    */
   static DataConfig read(
-      ConfigSection data, @Nullable LogConfig log, ReplicatedPathValidator reservedPaths) {
+      ConfigSection data, @Nullable LogConfig clusterConfig, ReplicatedPathValidator reservedPaths) {
     int port = data.integer("port", 7778, 1, 65535);
-    if (log != null && log.self().port() == port) {
+    if (clusterConfig != null && clusterConfig.self().port() == port) {
       data.wrong(
           "port", "is " + port + ", which is already this member's Raft port; choose another port");
     }
@@ -54,7 +54,7 @@ final class DataSection {
     if (sets.size() > Dataset.MAX_DATASETS) {
       data.wrong("sets", "has more than the maximum of " + Dataset.MAX_DATASETS + " datasets");
     }
-    if (!sets.isEmpty() && log != null && log.tls().isEmpty()) {
+    if (!sets.isEmpty() && clusterConfig != null && clusterConfig.tls().isEmpty()) {
       data.wrong(
           "sets",
           "requires TLS; create certificates with ssyncd tls init and configure them in"
@@ -150,12 +150,12 @@ final class DataSection {
     return sets;
   }
 
-  private static List<String> readUnreplicatedPaths(ConfigSection set) {
+  private static List<String> readUnreplicatedPaths(ConfigSection datasetSection) {
     List<String> paths = new ArrayList<>();
-    for (String written : set.strings("unreplicated", List.of())) {
+    for (String written : datasetSection.strings("unreplicated", List.of())) {
       String path = written.replaceFirst("/+$", "");
       if (Stream.of(path.split("/", -1)).anyMatch(name -> name.matches("\\.{0,2}"))) {
-        set.wrong(
+        datasetSection.wrong(
             "unreplicated",
             "must list paths relative to the dataset, such as var/cache, not \"" + written + "\"");
       }

@@ -43,21 +43,21 @@ final class DatasetLocationValidator {
    * Validates the dataset's writable location and the location of its replicas. Records any errors
    * in the given configuration section.
    */
-  void validateLocations(Dataset set, ConfigSection section) {
-    switch (set.fileSystem()) {
-      case ZFS -> validateZfsLocations(set, section);
+  void validateLocations(Dataset dataset, ConfigSection section) {
+    switch (dataset.fileSystem()) {
+      case ZFS -> validateZfsLocations(dataset, section);
       case BTRFS -> validateBtrfsLocations(section);
     }
   }
 
-  private void validateZfsLocations(Dataset set, ConfigSection section) {
-    boolean live = reserveZfsName(section, "zfs", set.liveLocation());
+  private void validateZfsLocations(Dataset dataset, ConfigSection section) {
+    boolean live = reserveZfsName(section, "zfs", dataset.liveLocation());
     boolean copies =
-        !zfsCopies.add(set.replicaLocation())
-            || reserveZfsName(section, "copies", set.replicaLocation());
+        !zfsCopies.add(dataset.replicaLocation())
+            || reserveZfsName(section, "copies", dataset.replicaLocation());
     if (live && copies) {
-      String pool = set.liveLocation().substring(0, set.liveLocation().indexOf('/'));
-      if (!set.replicaLocation().startsWith(pool + "/")) {
+      String pool = dataset.liveLocation().substring(0, dataset.liveLocation().indexOf('/'));
+      if (!dataset.replicaLocation().startsWith(pool + "/")) {
         section.wrong(
             "copies",
             "must be in the pool "

@@ -61,13 +61,13 @@ final class FilesSection {
       files.wrong("sets", "has more than the maximum of " + FileSet.MAX_SETS + " file sets");
     }
     if (!sets.isEmpty() && log != null && TransportSecuritySettings.isUnencryptedOnNetwork(log)) {
-      reportUnencryptedReplication(files, plainText);
+      warnOrRejectUnencryptedReplication(files, plainText);
     }
     files.reportUnknownKeys();
     return sets;
   }
 
-  private void reportUnencryptedReplication(ConfigSection files, boolean plainTextAllowed) {
+  private void warnOrRejectUnencryptedReplication(ConfigSection files, boolean plainTextAllowed) {
     if (plainTextAllowed) {
       warnings.add(
           WarningCatalogue.FILES_PLAIN_TEXT.createWarning(
@@ -82,31 +82,31 @@ final class FilesSection {
     }
   }
 
-  private Optional<FileSet> readFileSet(String name, ConfigSection set) {
-    Path path = set.path("path", "");
-    boolean named = !set.required("path").isEmpty();
-    List<String> members = readMembers(set);
+  private Optional<FileSet> readFileSet(String name, ConfigSection fileSetSection) {
+    Path path = fileSetSection.path("path", "");
+    boolean named = !fileSetSection.required("path").isEmpty();
+    List<String> members = readMembers(fileSetSection);
     boolean heldLocally =
         log != null && (members.isEmpty() ? !log.self().witness() : members.contains(log.member()));
     Map<String, Path> programs = new TreeMap<>();
-    List<String> check = readCommand(set, "check", heldLocally, programs);
-    List<String> reload = readCommand(set, "reload", heldLocally, programs);
+    List<String> check = readCommand(fileSetSection, "check", heldLocally, programs);
+    List<String> reload = readCommand(fileSetSection, "reload", heldLocally, programs);
     if (named) {
       pathValidator
           .validateAndReserveFileSetPath(name, path, programs)
-          .ifPresent(why -> set.wrong("path", why));
+          .ifPresent(why -> fileSetSection.wrong("path", why));
     }
-    String collect = set.string("collect", "auto");
+    String collect = fileSetSection.string("collect", "auto");
     if (!Set.of("auto", "by-hand").contains(collect)) {
-      set.wrong("collect", "must be one of [auto, by-hand], not \"" + collect + "\"");
+      fileSetSection.wrong("collect", "must be one of [auto, by-hand], not \"" + collect + "\"");
     }
-    List<String> only = readIncludePatterns(set);
-    List<String> exclude = readExcludePatterns(set, path);
+    List<String> only = readIncludePatterns(fileSetSection);
+    List<String> exclude = readExcludePatterns(fileSetSection, path);
     Duration settle =
-        set.duration(
+        fileSetSection.duration(
             "settle", Duration.ofSeconds(1), Duration.ofMillis(100), Duration.ofMinutes(10));
-    int keep = set.integer("keep", 10, 2, 100);
-    set.reportUnknownKeys();
+    int keep = fileSetSection.integer("keep", 10, 2, 100);
+    fileSetSection.reportUnknownKeys();
     return named
         ? Optional.of(
             new FileSet(
@@ -123,22 +123,22 @@ final class FilesSection {
         : Optional.empty();
   }
 
-  private List<String> readMembers(ConfigSection set) {
-    List<String> members = set.strings("members", List.of());
-    if (members.isEmpty() && set.has("members")) {
-      set.wrong("members", "is empty; remove it to replicate the file set to all balancers");
+  private List<String> readMembers(ConfigSection fileSetSection) {
+    List<String> members = fileSetSection.strings("members", List.of());
+    if (members.isEmpty() && fileSetSection.has("members")) {
+      fileSetSection.wrong("members", "is empty; remove it to replicate the file set to all balancers");
     }
     Set<String> seen = new HashSet<>();
     for (String member : members) {
       LogConfig.MemberAddress known = log == null ? null : log.members().get(member);
       if (!seen.add(member)) {
-        set.wrong("members", "names " + member + " twice");
+        fileSetSection.wrong("members", "names " + member + " twice");
       } else if (log != null && known == null) {
-        set.wrong(
+        fileSetSection.wrong(
             "members",
             "names " + member + ", which is not in cluster.members: " + log.members().keySet());
       } else if (known != null && known.witness()) {
-        set.wrong("members", "names " + member + ", which is a witness and cannot hold files");
+        fileSetSection.wrong("members", "names " + member + ", which is a witness and cannot hold files");
       }
     }
     return members;
@@ -150,13 +150,13 @@ final class FilesSection {
    * <p>If the program is missing or writable by other users, only a warning is recorded, so that
    * session replication can still start. The program is checked again before each run.
    *
-   * @param programs receives the program's path under {@code key}
+   * @param programPathsByKey receives the program's path under {@code key}
    */
   private List<String> readCommand(
       ConfigSection fileSetSection,
       String key,
       boolean replicatedOnThisMember,
-      Map<String, Path> programs) {
+      Map<String, Path> programPathsByKey) {
     List<String> command = fileSetSection.stringOrList(key);
     if (!fileSetSection.has(key)) {
       return List.of();
@@ -167,7 +167,7 @@ final class FilesSection {
           key, "must be the absolute path of a program, or a list of that path and its arguments");
       return List.of();
     }
-    programs.put(key, Path.of(program));
+    programPathsByKey.put(key, Path.of(program));
     if (replicatedOnThisMember) {
       ProgramFile.objection(program)
           .ifPresent(
@@ -182,25 +182,25 @@ final class FilesSection {
     return command;
   }
 
-  private static List<String> readIncludePatterns(ConfigSection set) {
-    List<String> only = set.strings("only", List.of());
-    if (set.isEmptyList("only")) {
-      set.wrong("only", "is empty; remove this key to replicate the whole directory");
+  private static List<String> readIncludePatterns(ConfigSection fileSetSection) {
+    List<String> only = fileSetSection.strings("only", List.of());
+    if (fileSetSection.isEmptyList("only")) {
+      fileSetSection.wrong("only", "is empty; remove this key to replicate the whole directory");
     } else if (only.size() > MAX_PATTERNS) {
-      set.wrong("only", "has more than " + MAX_PATTERNS + " patterns");
+      fileSetSection.wrong("only", "has more than " + MAX_PATTERNS + " patterns");
     }
     for (String each : only) {
       if (each.length() > MAX_PATTERN_LENGTH) {
-        set.wrong("only", "has a pattern of more than " + MAX_PATTERN_LENGTH + " characters");
+        fileSetSection.wrong("only", "has a pattern of more than " + MAX_PATTERN_LENGTH + " characters");
       } else if (each.contains(" ")) {
-        set.wrong(
+        fileSetSection.wrong(
             "only",
             "has \""
                 + each
                 + "\" as one pattern: separate patterns with commas, and write ? for a space in a"
                 + " name");
       } else if (!each.matches("[^/]+/?") || each.matches("\\.\\.?/?") || each.contains("**")) {
-        set.wrong(
+        fileSetSection.wrong(
             "only",
             "has \""
                 + each
@@ -216,30 +216,30 @@ final class FilesSection {
    * Reads the exclude patterns. Rejects patterns that would match nothing or everything, because
    * such mistakes would go unnoticed.
    */
-  private static List<String> readExcludePatterns(ConfigSection set, Path path) {
-    List<String> exclude = set.strings("exclude", List.of());
+  private static List<String> readExcludePatterns(ConfigSection fileSetSection, Path path) {
+    List<String> exclude = fileSetSection.strings("exclude", List.of());
     if (exclude.size() > MAX_PATTERNS) {
-      set.wrong("exclude", "has more than " + MAX_PATTERNS + " patterns");
+      fileSetSection.wrong("exclude", "has more than " + MAX_PATTERNS + " patterns");
     }
     for (String each : exclude) {
       String what = "has \"" + each + "\"";
       if (each.matches("[*/]*")) {
-        set.wrong("exclude", what + ", which would exclude the whole file set");
+        fileSetSection.wrong("exclude", what + ", which would exclude the whole file set");
       } else if (each.contains("**")) {
-        set.wrong(
+        fileSetSection.wrong(
             "exclude",
             what
                 + ": ** is not supported; to exclude a directory and all its contents, write the"
                 + " directory's name");
       } else if (path.isAbsolute() && each.startsWith(path + "/")
           || List.of(each.split("/")).contains("..")) {
-        set.wrong(
+        fileSetSection.wrong(
             "exclude",
             what
                 + ": write the pattern relative to the file set's path, such as \"cache/\" or"
                 + " \"*.state\"");
       } else if (each.length() > MAX_PATTERN_LENGTH) {
-        set.wrong("exclude", "has a pattern of more than " + MAX_PATTERN_LENGTH + " characters");
+        fileSetSection.wrong("exclude", "has a pattern of more than " + MAX_PATTERN_LENGTH + " characters");
       }
     }
     return exclude;

@@ -34,14 +34,14 @@ record KindSection(
   private static final Duration MAX_STANDBY_SYNC_INTERVAL = Duration.ofHours(1);
 
   static KindSection read(Kind kind, ConfigSection section) {
-    return kind.isProxy() ? readProxySection(kind, section) : readKernelSection(kind, section);
+    return kind.isProxy() ? readPoundSection(kind, section) : readXtRecentOrNftablesSection(kind, section);
   }
 
   /**
    * Returns a warning if an xt_recent or nftables section exists but omits the key {@code enabled}.
    * An explicit {@code false} is deliberate and causes no warning.
    */
-  static Optional<Warning> findMissingEnabledKeyWarning(Kind kind, ConfigSection section) {
+  static Optional<Warning> warningIfEnabledKeyIsMissing(Kind kind, ConfigSection section) {
     if (kind.isProxy() || !section.present() || section.has("enabled")) {
       return Optional.empty();
     }
@@ -51,7 +51,7 @@ record KindSection(
                 .formatted(kind.word())));
   }
 
-  private static KindSection readProxySection(Kind kind, ConfigSection section) {
+  private static KindSection readPoundSection(Kind kind, ConfigSection section) {
     List<Feed> feeds = new ArrayList<>();
     Map<Feed, Boolean> standbySyncOverrides = new TreeMap<>();
     ConfigSection farms = section.section("farms");
@@ -75,7 +75,7 @@ record KindSection(
         readStandbySyncInterval(section));
   }
 
-  private static KindSection readKernelSection(Kind kind, ConfigSection section) {
+  private static KindSection readXtRecentOrNftablesSection(Kind kind, ConfigSection section) {
     return new KindSection(
         section.bool("enabled", /* fallback= */ false)
             ? List.of(new Feed(kind, Feed.ALL_TABLES))

@@ -21,11 +21,11 @@ final class PromotionSection {
   private PromotionSection() {}
 
   static Promotion read(ConfigSection promotion) {
-    List<String> words = RecordKinds.all().keySet().stream().map(Kind::word).toList();
+    List<String> words = RecordKinds.readersByKind().keySet().stream().map(Kind::word).toList();
     List<Kind> write = new ArrayList<>();
     for (String word : promotion.strings("write", words)) {
       Optional<Kind> kind =
-          RecordKinds.all().keySet().stream().filter(k -> k.word().equals(word)).findFirst();
+          RecordKinds.readersByKind().keySet().stream().filter(k -> k.word().equals(word)).findFirst();
       kind.ifPresentOrElse(
           write::add,
           () ->
@@ -54,12 +54,12 @@ final class PromotionSection {
     if (gate == Gate.STRICT && trackFile.isEmpty()) {
       promotion.wrong("gate", "is strict, which requires promotion.track-file");
     }
-    Following following = readVipTracking(promotion, vip, trackFile);
+    Following following = readVipFollowingSettings(promotion, vip, trackFile);
     promotion.reportUnknownKeys();
     return new Promotion(write, vip, trackFile, deadline, gate, following);
   }
 
-  private static Following readVipTracking(
+  private static Following readVipFollowingSettings(
       ConfigSection promotion, List<InetAddress> vip, Optional<Path> trackFile) {
     Optional<Path> fifo =
         promotion.has("notify-fifo")

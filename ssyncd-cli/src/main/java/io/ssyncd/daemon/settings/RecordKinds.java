@@ -51,7 +51,7 @@ public final class RecordKinds {
     ALL.put(kind, reader);
   }
 
-  static SortedMap<Kind, Reader> all() {
+  static SortedMap<Kind, Reader> readersByKind() {
     return Collections.unmodifiableSortedMap(ALL);
   }
 }

@@ -24,7 +24,7 @@ public final class ReloadableKeys {
    * of each record type, such as {@code http}.
    */
   public static String reloadableReplicationKeysRegex() {
-    return RecordKinds.all().keySet().stream()
+    return RecordKinds.readersByKind().keySet().stream()
         .map(Kind::word)
         .collect(Collectors.joining("|", "(follower|cluster\\.members|", ")\\..*"));
   }

@@ -72,10 +72,10 @@ final class ReplicatedPathValidator {
   /**
    * Registers a file that must not be inside any file set or dataset.
    *
-   * @param name describes the file in error messages, after the words "must not contain"
+   * @param description describes the file in error messages, after the words "must not contain"
    */
-  ReplicatedPathValidator excludeFileFromReplication(String name, Path file) {
-    protectedFiles.put(name, file.toAbsolutePath());
+  ReplicatedPathValidator excludeFileFromReplication(String description, Path file) {
+    protectedFiles.put(description, file.toAbsolutePath());
     return this;
   }
 

@@ -14,17 +14,17 @@ final class SettingDescriptions {
   private static final Map<String, String> TEXTS = new LinkedHashMap<>();
 
   static {
-    addTopLevelKeys();
-    addControlKeys();
-    addLegacyKeys();
-    addClusterKeys();
-    RecordKinds.all()
+    describeTopLevelKeys();
+    describeControlSocketKeys();
+    describeLegacyKeys();
+    describeClusterKeys();
+    RecordKinds.readersByKind()
         .keySet()
         .forEach(kind -> SettingsReference.descriptionsByConfigKey(kind).forEach(TEXTS::put));
-    addPromotionKeys();
-    addFileSetKeys();
-    addDatasetKeys();
-    addFollowerHookAndMetricsKeys();
+    describePromotionKeys();
+    describeFileSetKeys();
+    describeDatasetKeys();
+    describeStandbySyncAndHookAndMetricsKeys();
   }
 
   private SettingDescriptions() {}
@@ -37,7 +37,7 @@ final class SettingDescriptions {
     TEXTS.put(path, text);
   }
 
-  private static void addTopLevelKeys() {
+  private static void describeTopLevelKeys() {
     add("node", "Sets this member's name. It must be one of the names in cluster.members.");
     add(
         "data-dir",
@@ -46,7 +46,7 @@ final class SettingDescriptions {
             + " cannot share one directory.");
   }
 
-  private static void addControlKeys() {
+  private static void describeControlSocketKeys() {
     add(
         "control.socket",
         "Sets the Unix socket that ssyncdctl connects to. The daemon creates the socket's directory"
@@ -72,7 +72,7 @@ final class SettingDescriptions {
             + " control.socket.");
   }
 
-  private static void addLegacyKeys() {
+  private static void describeLegacyKeys() {
     add(
         "control.legacy-socket",
         "Sets the Unix socket on which the daemon accepts commands from the legacy tool (the"
@@ -90,7 +90,7 @@ final class SettingDescriptions {
             + " section legacy is present.");
   }
 
-  private static void addClusterKeys() {
+  private static void describeClusterKeys() {
     add(
         "cluster.name",
         "Sets the cluster's name. Connections from members with a different cluster name are"
@@ -165,7 +165,7 @@ final class SettingDescriptions {
             + " certificates. Required with TLS.");
   }
 
-  private static void addPromotionKeys() {
+  private static void describePromotionKeys() {
     add(
         "promotion.write",
         "Lists the kinds of replicated sessions that a new leader writes to its local Pound or"
@@ -211,7 +211,7 @@ final class SettingDescriptions {
             + " leadership moves to that host.");
   }
 
-  private static void addFileSetKeys() {
+  private static void describeFileSetKeys() {
     add(
         "files.plain-text",
         "Chooses whether to allow file sets to be replicated between hosts without TLS. Anyone who"
@@ -259,7 +259,7 @@ final class SettingDescriptions {
             + " rollback.");
   }
 
-  private static void addDatasetKeys() {
+  private static void describeDatasetKeys() {
     add(
         "data.port",
         "Sets the TCP port on which this member serves datasets to the other balancers. The daemon"
@@ -318,7 +318,7 @@ final class SettingDescriptions {
             + " nested subvolume raises the warning data-nested.");
   }
 
-  private static void addFollowerHookAndMetricsKeys() {
+  private static void describeStandbySyncAndHookAndMetricsKeys() {
     add(
         "follower.cpu-percent",
         "Sets the CPU limit for standby sync (a follower's continuous writes to Pound and the"

@@ -70,11 +70,11 @@ public final class SettingsFile {
   /**
    * Parses and validates a configuration given as a string.
    *
-   * @param origin the name that error messages show in place of a file name
+   * @param sourceName the name that error messages show in place of a file name
    * @throws SettingsException if the configuration is invalid
    */
-  public static Settings parse(String text, String origin) throws SettingsException {
-    return read(ConfigSource.parse(text, origin), Path.of(origin));
+  public static Settings parse(String text, String sourceName) throws SettingsException {
+    return read(ConfigSource.parse(text, sourceName), Path.of(sourceName));
   }
 
   private static Settings read(Config unresolvedConfig, Path file) throws SettingsException {
@@ -128,13 +128,13 @@ public final class SettingsFile {
     SortedMap<Kind, KindSection> kinds = new TreeMap<>();
     List<EndpointFactory> endpoints = new ArrayList<>();
     List<Warning> notEnabled = new ArrayList<>();
-    RecordKinds.all()
+    RecordKinds.readersByKind()
         .forEach(
             (kind, reader) -> {
               ConfigSection section = ssyncd.section(kind.word());
               KindSection common = KindSection.read(kind, section);
               kinds.put(kind, common);
-              KindSection.findMissingEnabledKeyWarning(kind, section).ifPresent(notEnabled::add);
+              KindSection.warningIfEnabledKeyIsMissing(kind, section).ifPresent(notEnabled::add);
               endpoints.add(reader.read(section, common.maxRecords(), dataDir));
               section.reportUnknownKeysRecursively();
             });
@@ -198,7 +198,7 @@ public final class SettingsFile {
             promotion,
             Limits.of(mapByKind(kinds, KindSection::maxRecords)),
             digestEvery,
-            standbySyncConfig(kinds, cpuPercent),
+            buildStandbySyncConfig(kinds, cpuPercent),
             clockLimit,
             List.of());
     return new Settings(
@@ -260,7 +260,7 @@ public final class SettingsFile {
     return each;
   }
 
-  private static NodeConfig.Materialise standbySyncConfig(
+  private static NodeConfig.Materialise buildStandbySyncConfig(
       SortedMap<Kind, KindSection> kinds, int cpuPercent) {
     Map<Feed, Boolean> exceptions = new TreeMap<>();
     kinds.values().forEach(kind -> exceptions.putAll(kind.standbySyncOverrides()));

@@ -61,7 +61,7 @@ public final class SettingsReference {
   static Map<String, ConfigKeyRecorder.KeySpec> keysReadByParser() {
     ConfigKeyRecorder keys = new ConfigKeyRecorder();
     Config file = ConfigFactory.parseString(SAMPLE_CONFIG);
-    for (Kind kind : RecordKinds.all().keySet()) {
+    for (Kind kind : RecordKinds.readersByKind().keySet()) {
       file = file.withValue("ssyncd." + kind.word(), loadSampleConfigSection(kind));
     }
     SettingsFile.recordKeysReadByParser(file.root(), keys);

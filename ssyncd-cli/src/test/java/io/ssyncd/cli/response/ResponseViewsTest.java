@@ -19,7 +19,7 @@ class ResponseViewsTest {
     assertThat(status.leader()).isEmpty();
     assertThat(status.term()).isZero();
     assertThat(status.hasQuorum()).isFalse();
-    assertThat(status.stateSince()).isEqualTo("-");
+    assertThat(status.lastStateChangeTime()).isEqualTo("-");
     assertThat(status.members()).isEmpty();
     assertThat(status.standbySyncStatuses()).isEmpty();
     assertThat(status.recordCounts()).isEmpty();
@@ -57,7 +57,7 @@ class ResponseViewsTest {
 
   @Test
   void removedRecordCountsKeepOrderOfJsonResponse() throws IOException {
-    assertThat(new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).removedCounts())
+    assertThat(new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).removedRecordCountsByTableOrMap())
         .containsExactly(entry("z", 2L), entry("a", 1L));
   }
 }

@@ -22,7 +22,7 @@ class PurgeTextTest {
   }
 
   @Test
-  void listsPendingAndUnreachableMembers() throws IOException {
+  void purgeReportListsMembersThatHaveNotErasedRecords() throws IOException {
     assertThat(
             PurgeCommand.formatResult(
                 new PurgeResponse(

@@ -36,7 +36,7 @@ class LegacyOutputTest {
   @TempDir Path dir;
 
   @Test
-  void startHttpPrintsLegacyStartupMessageOnlyForFirstFarm() throws Exception {
+  void startHttpCommandPrintsStartupMessageOnlyForFirstFarm() throws Exception {
     assertThat(
             stdout(
                 (request, reply) -> reply.sendResult(0, resultWithFirstFlag(true)),
@@ -54,7 +54,7 @@ class LegacyOutputTest {
   }
 
   @Test
-  void showHttpMatchesLegacyOutput() throws Exception {
+  void showHttpCommandMatchesLegacyOutput() throws Exception {
     ObjectNode item =
         JsonNodeFactory.instance
             .objectNode()
@@ -78,7 +78,7 @@ class LegacyOutputTest {
   }
 
   @Test
-  void showHttpPrintsBinaryKeyUnchanged() throws Exception {
+  void showHttpCommandPrintsBinaryKeyUnchanged() throws Exception {
     ObjectNode item =
         JsonNodeFactory.instance
             .objectNode()
@@ -97,7 +97,7 @@ class LegacyOutputTest {
   }
 
   @Test
-  void countHttpMatchesLegacyOutput() throws Exception {
+  void countHttpCommandMatchesLegacyOutput() throws Exception {
     ObjectNode item = JsonNodeFactory.instance.objectNode().put("scope", "f1");
     item.putArray("services").addObject().put("listener", 0).put("service", 0).put("count", 1);
     assertThat(
@@ -112,7 +112,7 @@ class LegacyOutputTest {
   }
 
   @Test
-  void showModeMatchesLegacyOutput() throws Exception {
+  void showModeCommandMatchesLegacyOutput() throws Exception {
     assertThat(
             stdout(
                 (request, reply) -> reply.sendResult(0, empty().put("mode", "master")),
@@ -135,7 +135,7 @@ class LegacyOutputTest {
   }
 
   @Test
-  void stopMatchesLegacyOutput() throws Exception {
+  void stopCommandMatchesLegacyOutput() throws Exception {
     ControlRequestDispatcher ran =
         (request, reply) -> reply.sendResult(0, resultWithFirstFlag(false));
     ControlRequestDispatcher none =
@@ -157,7 +157,7 @@ class LegacyOutputTest {
   }
 
   @Test
-  void writeMatchesLegacyOutput() throws Exception {
+  void writeCommandMatchesLegacyOutput() throws Exception {
     ControlRequestDispatcher good =
         (request, reply) -> reply.sendResult(0, empty().put("result", "ok"));
     ControlRequestDispatcher bad =
@@ -248,7 +248,7 @@ class LegacyOutputTest {
   }
 
   @Test
-  void showCountWriteAndClearAcceptTheSameTableArguments() throws Exception {
+  void recordCommandsAcceptTableNameWithOrWithoutTableKeyword() throws Exception {
     for (String command : List.of("show", "count", "clear", "write")) {
       List<String> requestedScopes = new ArrayList<>();
       ControlRequestDispatcher daemon =

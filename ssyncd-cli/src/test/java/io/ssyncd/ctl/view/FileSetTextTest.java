@@ -75,7 +75,7 @@ class FileSetTextTest {
   }
 
   @Test
-  void statusSuggestsFilesWriteWhenNoVersionExists() throws Exception {
+  void statusSuggestsPublishingWhenFileSetHasNoVersion() throws Exception {
     JsonNode status =
         json(
             "{'sets': [{'name': 'web', 'path': '/srv/web', 'equal': false, 'current': null,"

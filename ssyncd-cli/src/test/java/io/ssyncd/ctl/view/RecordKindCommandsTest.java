@@ -55,7 +55,7 @@ class RecordKindCommandsTest {
   }
 
   @Test
-  void nftStartAndStopApplyToAllMapsAndTakeNoName() throws IOException {
+  void nftStartAndStopCommandsTakeNoMapName() throws IOException {
     assertThat(run(document().put("first", false), "stop", "nft")).isEqualTo(ExitCode.OK);
     assertThat(out()).isEqualTo("stopping nft sync service\n\n");
     assertThat(run(document(), "start", "nft", "shop")).isEqualTo(ExitCode.USAGE);
@@ -104,7 +104,7 @@ class RecordKindCommandsTest {
   }
 
   @Test
-  void showsHttpFarmNamedAsteriskLiterally() {
+  void statusShowsAsteriskAsAllTablesExceptForHttpFarms() {
     ObjectNode status = document();
     for (String kind : List.of("http", "recent", "nft", "custom")) {
       status.withArray("sources").addObject().put("kind", kind).put("scope", "*");

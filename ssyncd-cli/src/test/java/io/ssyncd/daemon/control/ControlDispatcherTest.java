@@ -25,7 +25,7 @@ public class ControlDispatcherTest {
   @TempDir Path dir;
 
   @Test
-  void quitRunsEvenIfClientHasDisconnected() {
+  void quitCommandRunsEvenIfClientHasDisconnected() {
     AtomicInteger quits = new AtomicInteger();
     ControlDispatcher dispatcher =
         new ControlDispatcher(createUnstartedNode(), quits::incrementAndGet);

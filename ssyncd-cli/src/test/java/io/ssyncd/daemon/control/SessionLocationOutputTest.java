@@ -92,7 +92,7 @@ public class SessionLocationOutputTest {
   }
 
   @Test
-  void countReportsSessionsPerService() throws Exception {
+  void countCommandReportsSessionsPerService() throws Exception {
     assertThat(items("count", "kind", "http").get(0).path("services"))
         .map(JsonNode::toString)
         .hasSize(3)
@@ -103,7 +103,7 @@ public class SessionLocationOutputTest {
   }
 
   @Test
-  void findAndHistoryReportServiceAndBackendOfClient() throws Exception {
+  void findAndHistoryCommandsReportServiceAndBackend() throws Exception {
     JsonNode found = result("find", "who", "ann").path("matches").path(0);
     assertThat(formatLocation(found)).isEqualTo("0/0/1 443 \"web\" 8081 true true");
     assertThat(found.path("since").path("index").asLong()).isPositive();

@@ -117,7 +117,7 @@ class DatasetDaemonIntegrationTest {
     "true, false, SAME, 65",
     "true, true, BEHIND, 65"
   })
-  void datasetIsHealthyOnlyIfServedAndAllReplicasAreUpToDate(
+  void datasetIsHealthyOnlyIfOnlineWithAllReplicasUpToDate(
       boolean serving, boolean reachable, DatasetStatus.State state, int exit) throws Exception {
     sets = List.of(www(serving, reachable, state), NOT_STARTED);
     assertThat(sendRequest("data-status", "{'set': 'www'}").exit).isEqualTo(exit);
@@ -158,7 +158,7 @@ class DatasetDaemonIntegrationTest {
 
   @ParameterizedTest
   @CsvSource({"REFUSED, 65", "FULL, 75", "FAILED, 75"})
-  void refusedCommandExitsWithRefusedAndOtherFailuresWithTryAgain(
+  void exitCodeDistinguishesRefusalFromRetryableFailure(
       DatasetException.FailureReason reason, int exit) throws Exception {
     failure = Optional.of(new DatasetException(reason, "why"));
     RecordingReply reply = sendRequest("data-pull", "{'set': 'www'}");

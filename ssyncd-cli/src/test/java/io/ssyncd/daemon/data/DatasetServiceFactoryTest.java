@@ -16,7 +16,7 @@ class DatasetServiceFactoryTest {
 
   @ParameterizedTest
   @CsvSource({"lb1, 78", "w1, 0"})
-  void configCheckFailsIfDatasetFileSystemIsMissingExceptOnWitness(String node, int exit)
+  void missingDatasetFailsConfigCheckOnBalancerButNotOnWitness(String node, int exit)
       throws Exception {
     Authority.create(dir, "ssyncd").issue(node, 825, dir);
     String text =

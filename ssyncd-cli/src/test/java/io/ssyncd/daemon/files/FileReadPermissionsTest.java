@@ -20,7 +20,7 @@ class FileReadPermissionsTest {
     Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
     Files.setPosixFilePermissions(root, PosixFilePermissions.fromString(modeOfRoot));
     return new FileReadPermissions(root, new Manifest(List.of(tree)))
-        .maskOfWhoCanReadFile(tree[tree.length - 1]);
+        .effectiveReadPermissionBits(tree[tree.length - 1]);
   }
 
   private TreeEntry file(String path, int mode) {
@@ -53,8 +53,8 @@ class FileReadPermissionsTest {
     TreeEntry file = file("f", 0644);
     FileReadPermissions readers =
         new FileReadPermissions(dir.resolve("none"), new Manifest(List.of(file)));
-    assertThat(readers.maskOfWhoCanReadFile(file)).isZero();
-    assertThat(new FileReadPermissions(dir, Manifest.EMPTY).maskOfWhoCanReadFile(file("d/f", 0644)))
+    assertThat(readers.effectiveReadPermissionBits(file)).isZero();
+    assertThat(new FileReadPermissions(dir, Manifest.EMPTY).effectiveReadPermissionBits(file("d/f", 0644)))
         .isZero();
   }
 }

@@ -110,7 +110,7 @@ class FileSetCommandsTest {
   }
 
   @Test
-  void filesDismissExitsWithTryAgainWhenMemberIsUnreachable() throws Exception {
+  void dismissingConflictsFailsRetryablyIfMemberIsUnreachable() throws Exception {
     sets.dismissals = List.of(new ConflictDismissalResult("lb1", 2, null));
     assertThat(sendRequest(OPERATOR, "files-dismiss", request()).exit).isZero();
 
@@ -283,7 +283,7 @@ class FileSetCommandsTest {
   }
 
   @Test
-  void diffOfIdenticalTreesReportsEqual() throws Exception {
+  void diffCommandReportsNoDifferenceForIdenticalFiles() throws Exception {
     sets.current = version(7, 0, State.PROVEN, null);
     sets.trees.put("7", new Manifest(List.of(sets.file("a", 0644, "x"))));
     sets.trees.put("", new Manifest(List.of(sets.file("a", 0644, "x"))));

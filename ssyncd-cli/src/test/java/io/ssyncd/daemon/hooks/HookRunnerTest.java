@@ -147,7 +147,7 @@ class HookRunnerTest {
   }
 
   @Test
-  void hookGetsNodeStateInEnvironmentAndArgumentsVerbatim() throws Exception {
+  void hookReceivesStateVariablesAndUnexpandedArguments() throws Exception {
     String program =
         script("tell", "{ echo \"$1|$2|$#\"; env | grep ^SSYNCD_ | sort; } >> " + dir + "/out");
     commands.put(HookEvent.INGESTING, List.of(program, "a b; touch /tmp/x", "$HOME"));
@@ -193,7 +193,7 @@ class HookRunnerTest {
   }
 
   @Test
-  void failedHookWarnsUntilItSucceeds() throws Exception {
+  void hookFailureWarningClearsAfterSuccessfulRun() throws Exception {
     Path broken = Path.of(script("flaky", "echo about to fail; test -e " + dir + "/cured"));
     commands.put(HookEvent.VERIFIED, List.of(broken.toString()));
     startRunner().changed(state(NodeState.VERIFIED, NodeState.WRITING));

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 class LegacyCollectorTest {
   @Test
-  void exportsNoMetricsWithoutImportOrLegacyBackups() {
+  void exportsNoMetricsWhenLegacyFeaturesAreUnused() {
     assertThat(new LegacyCollector(Optional::empty, Optional::empty).collect()).isEmpty();
   }
 

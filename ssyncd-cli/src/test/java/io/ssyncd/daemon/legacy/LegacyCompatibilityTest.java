@@ -17,7 +17,7 @@ class LegacyCompatibilityTest {
    * invalid in a path.
    */
   @Test
-  void findsNoPoundConfigIfFarmNameIsInvalidInAPath() {
+  void findsNoPoundConfigIfFarmNameIsNotAValidFileName() {
     assertThat(LegacyCompatibility.farmConfigPath(POUND, "shop"))
         .contains(Path.of("/etc/pound/shop.cfg"));
     assertThat(LegacyCompatibility.farmConfigPath(POUND, "sh\0p")).isEmpty();

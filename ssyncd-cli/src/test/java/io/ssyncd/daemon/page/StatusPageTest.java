@@ -134,7 +134,7 @@ class StatusPageTest {
   }
 
   @Test
-  void headResponseHasNoBodyAndGzipReducesLength() throws IOException {
+  void headRequestReturnsNoBodyAndSupportsGzip() throws IOException {
     String plain = sendRequest("HEAD /", "Host: lb1");
     String packed = sendRequest("HEAD /", "Host: lb1", "Accept-Encoding: gzip, br");
 

@@ -101,7 +101,7 @@ class PairOptionsTest {
   }
 
   @Test
-  void aKeyThatOthersCanReadIsRefused() throws Exception {
+  void rejectsWorldReadableKeyFile() throws Exception {
     Path open = key();
     var unused = Files.setPosixFilePermissions(open, PosixFilePermissions.fromString("rw-r--r--"));
     assertThatExceptionOfType(PairStartupException.class)

@@ -92,7 +92,7 @@ class DataSectionTest {
   }
 
   @Test
-  void datasetsMayStoreReplicasInSameLocation() throws Exception {
+  void datasetsMayShareOneReplicaLocation() throws Exception {
     String sets =
         """
         sets.a { zfs = t/www, copies = t/c }, sets.b { zfs = t/www2, copies = t/c }

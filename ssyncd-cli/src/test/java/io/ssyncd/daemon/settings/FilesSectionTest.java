@@ -249,7 +249,7 @@ class FilesSectionTest {
    * still replicate sessions.
    */
   @Test
-  void missingCheckProgramWarnsOnlyOnMembersOfTheFileSet() throws Exception {
+  void warnsAboutMissingCheckProgramOnlyOnFileSetMembers() throws Exception {
     String sets = "sets { x { path = /srv/x, members = [lb1], check = /srv/none } }";
     Settings settings = read(sets);
     assertThat(settings.warnings())

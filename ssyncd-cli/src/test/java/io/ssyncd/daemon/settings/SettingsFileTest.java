@@ -303,7 +303,7 @@ class SettingsFileTest {
   }
 
   @Test
-  void plainTextWarningSuggestsKeyFileOnlyWhenNoneIsSet() throws Exception {
+  void unencryptedTrafficWarningSuggestsKeyFileOnlyIfUnset() throws Exception {
     Path key = Files.writeString(dir.resolve("key"), "0123456789abcdef".repeat(2));
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
     String without = MINIMAL_CONFIG.replace("127.0.0.1", "10.0.0.1");
@@ -344,7 +344,7 @@ class SettingsFileTest {
   }
 
   @Test
-  void parsesMinFreeAsByteSize() throws Exception {
+  void parsesMinimumFreeSpaceWithSizeUnit() throws Exception {
     assertThat(SettingsFile.read(file(MINIMAL_CONFIG)).minFreeBytes()).isEqualTo(160L << 20);
     String stated = MINIMAL_CONFIG.replace("cluster {", "cluster { min-free = 2 GiB");
     assertThat(SettingsFile.read(file(stated)).minFreeBytes()).isEqualTo(2L << 30);

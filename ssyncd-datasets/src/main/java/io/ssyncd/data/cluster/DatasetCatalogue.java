@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param epoch identifies the leader that wrote it, by the Raft log index at which its leadership
  *     began
  * @param liveMember the name of that leader, on which the dataset is live (writable)
- * @param liveId the ZFS GUID or btrfs UUID that distinguishes the live dataset from other data at
+ * @param liveDatasetId the ZFS GUID or btrfs UUID that distinguishes the live dataset from other data at
  *     the same location
  * @param origin a description of how the dataset went live
  * @param generations the retained snapshots, oldest first; each descends from the earlier ones.
@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 record DatasetCatalogue(
     long epoch,
     String liveMember,
-    String liveId,
+    String liveDatasetId,
     String origin,
     List<Generation> generations,
     SortedMap<String, ReplicaState> replicas) {
@@ -76,7 +76,7 @@ record DatasetCatalogue(
     replicas = Collections.unmodifiableSortedMap(new TreeMap<>(replicas));
   }
 
-  Generation newest() {
+  Generation newestGeneration() {
     return generations.get(generations.size() - 1);
   }
 
@@ -108,7 +108,7 @@ record DatasetCatalogue(
   @Nullable Generation newestCompleteGenerationOn(String member) {
     ReplicaState copy = replicas.get(member);
     return member.equals(liveMember)
-        ? newest()
+        ? newestGeneration()
         : copy == null || copy.diverged() ? null : copy.newestComplete();
   }
 
@@ -117,8 +117,8 @@ record DatasetCatalogue(
    * it comes from the leader that wrote this dataset metadata, and is newer than every snapshot
    * listed here.
    */
-  boolean isUncommittedSnapshot(GenerationName name) {
-    return name.epoch() == epoch && name.number() > newest().name().number();
+  boolean isSnapshotNotYetInRaftLog(GenerationName name) {
+    return name.epoch() == epoch && name.number() > newestGeneration().name().number();
   }
 
   /**
@@ -136,7 +136,7 @@ record DatasetCatalogue(
                 ? new ReplicaState(
                     newest, copy.diverged(), copy.offeredOrRollbackTarget(), copy.lastContactMs())
                 : copy);
-    return new DatasetCatalogue(epoch, liveMember, liveId, origin, next, all);
+    return new DatasetCatalogue(epoch, liveMember, liveDatasetId, origin, next, all);
   }
 
   /**
@@ -156,7 +156,7 @@ record DatasetCatalogue(
             .orElse(null);
     SortedMap<String, ReplicaState> all = new TreeMap<>(replicas);
     all.put(member, ReplicaState.ofNonDivergedReplica(known, offeredGeneration, nowMs));
-    return new DatasetCatalogue(epoch, liveMember, liveId, origin, generations, all);
+    return new DatasetCatalogue(epoch, liveMember, liveDatasetId, origin, generations, all);
   }
 
   /**
@@ -166,7 +166,7 @@ record DatasetCatalogue(
    * @param newEpoch the Raft log index at which the new leadership began
    */
   DatasetCatalogue withEpoch(long newEpoch) {
-    return new DatasetCatalogue(newEpoch, liveMember, liveId, origin, generations, replicas);
+    return new DatasetCatalogue(newEpoch, liveMember, liveDatasetId, origin, generations, replicas);
   }
 
   /**
@@ -187,7 +187,7 @@ record DatasetCatalogue(
     all.put(
         liveMember,
         ReplicaState.ofNonDivergedReplica(
-            promotedSnapshot.isAfter(newest()) ? promotedSnapshot : newest(), null, nowMs));
+            promotedSnapshot.isAfter(newestGeneration()) ? promotedSnapshot : newestGeneration(), null, nowMs));
     all.remove(newLeader);
     String text =
         "went live from generation "
@@ -195,13 +195,13 @@ record DatasetCatalogue(
             + ", which was "
             + Math.max(0, nowMs - promotedSnapshot.lastConfirmedCurrentMs()) / 1000
             + " s old";
-    if (newest().isAfter(promotedSnapshot)) {
+    if (newestGeneration().isAfter(promotedSnapshot)) {
       text +=
           "; the newer generation "
-              + newest().name()
+              + newestGeneration().name()
               + " existed only on "
               + Stream.concat(Stream.of(liveMember), replicas.keySet().stream())
-                  .filter(member -> !newest().isAfter(newestCompleteGenerationOn(member)))
+                  .filter(member -> !newestGeneration().isAfter(newestCompleteGenerationOn(member)))
                   .collect(Collectors.joining(", "));
     }
     all.replaceAll(
@@ -230,7 +230,7 @@ record DatasetCatalogue(
   DatasetCatalogue withRetentionPolicyApplied(
       DataConfig config, List<ClusterLink.Member> members, long nowMs) {
     SortedMap<String, ReplicaState> all = new TreeMap<>();
-    Set<GenerationName> needed = new HashSet<>(Set.of(newest().name()));
+    Set<GenerationName> needed = new HashSet<>(Set.of(newestGeneration().name()));
     for (ClusterLink.Member member : members) {
       ReplicaState copy = replicas.get(member.name());
       if (copy != null) {
@@ -258,7 +258,7 @@ record DatasetCatalogue(
     return new DatasetCatalogue(
         epoch,
         liveMember,
-        liveId,
+        liveDatasetId,
         origin,
         generations.stream().filter(each -> needed.contains(each.name())).toList(),
         all);

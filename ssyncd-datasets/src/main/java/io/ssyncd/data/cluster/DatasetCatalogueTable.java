@@ -38,15 +38,15 @@ final class DatasetCatalogueTable {
    * Returns a dataset's replicated metadata (its snapshots, replicas and writable member), or null
    * if its replication has not been started.
    */
-  @Nullable DatasetCatalogue get(String set) {
-    return catalogues.get(set);
+  @Nullable DatasetCatalogue get(String datasetName) {
+    return catalogues.get(datasetName);
   }
 
-  static byte[] encodeEntry(String set, @Nullable DatasetCatalogue before, DatasetCatalogue next) {
+  static byte[] encodeLogEntry(String datasetName, @Nullable DatasetCatalogue expected, DatasetCatalogue next) {
     return DatasetCodec.encodeMessage(
         out -> {
-          out.writeUTF(set);
-          out.writeLong(digestOf(before));
+          out.writeUTF(datasetName);
+          out.writeLong(digestOf(expected));
           DatasetCodec.write(out, next);
         });
   }

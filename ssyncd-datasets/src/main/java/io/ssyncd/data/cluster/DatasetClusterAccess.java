@@ -56,18 +56,18 @@ final class DatasetClusterAccess {
    * Returns a dataset's replicated metadata as of the last applied Raft log entry, or null if its
    * replication has not been started.
    */
-  @Nullable DatasetCatalogue snapshotCatalogueOf(String datasetName) {
+  @Nullable DatasetCatalogue findCatalogue(String datasetName) {
     return table.get(datasetName);
   }
 
-  DatasetCatalogue requireCatalogue(String set) throws DatasetException {
-    DatasetCatalogue catalogue = table.get(set);
+  DatasetCatalogue requireCatalogue(String datasetName) throws DatasetException {
+    DatasetCatalogue catalogue = table.get(datasetName);
     if (catalogue == null) {
       throw DatasetException.refused(
           "dataset "
-              + set
+              + datasetName
               + " has not been started. Run ssyncdctl data start "
-              + set
+              + datasetName
               + " on the member that has the data");
     }
     return catalogue;
@@ -81,16 +81,16 @@ final class DatasetClusterAccess {
     BlockingWaits.awaitResult(link.barrier());
   }
 
-  void commit(String set, @Nullable DatasetCatalogue before, DatasetCatalogue next)
+  void commit(String datasetName, @Nullable DatasetCatalogue before, DatasetCatalogue next)
       throws IOException {
     Outcome outcome =
         BlockingWaits.awaitResult(
-                link.propose(Bytes.of(DatasetCatalogueTable.encodeEntry(set, before, next))))
+                link.propose(Bytes.of(DatasetCatalogueTable.encodeLogEntry(datasetName, before, next))))
             .outcome();
     if (outcome == Outcome.STALE_EPOCH) {
       throw new IOException(
           "The leader changed before the cluster had recorded the state of "
-              + set
+              + datasetName
               + ". Try again.");
     }
     if (outcome != Outcome.APPLIED && outcome != Outcome.DUPLICATE) {

@@ -94,7 +94,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public Generation updateLocalReplica(String set) throws IOException {
-    return BlockingWaits.awaitResult(requireRunningSupervisor().requireWorker(set).submitPull());
+    return BlockingWaits.awaitResult(requireRunningSupervisor().requireWorker(set).submitPullSnapshot());
   }
 
   @Override
@@ -156,7 +156,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   @Override
   public long lag(String memberName) {
     return requireRunningSupervisor().view.datasetNames().stream()
-        .flatMap(set -> requireRunningSupervisor().snapshotCatalogueOf(set).stream())
+        .flatMap(set -> requireRunningSupervisor().findCatalogue(set).stream())
         .mapToLong(
             now ->
                 now.generations().stream()
@@ -172,7 +172,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public CompletionStage<Void> afterTransfer(String successor) {
-    return runInBackground(() -> requireRunningSupervisor().awaitDatasetsLiveOn(successor));
+    return runInBackground(() -> requireRunningSupervisor().awaitDatasetsWritableOn(successor));
   }
 
   private static CompletionStage<Void> runInBackground(IoTask step) {

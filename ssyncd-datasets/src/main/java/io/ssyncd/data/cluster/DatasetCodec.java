@@ -76,7 +76,7 @@ final class DatasetCodec {
   static void write(DataOutput out, DatasetCatalogue catalogue) throws IOException {
     out.writeLong(catalogue.epoch());
     out.writeUTF(catalogue.liveMember());
-    out.writeUTF(catalogue.liveId());
+    out.writeUTF(catalogue.liveDatasetId());
     out.writeUTF(catalogue.origin());
     out.writeByte(catalogue.generations().size());
     for (Generation generation : catalogue.generations()) {
@@ -165,7 +165,7 @@ final class DatasetCodec {
     return in.readBoolean() ? readGeneration(in) : null;
   }
 
-  static List<SnapshotOffer.DatasetOrSubvolume> readParts(DataInput in) throws IOException {
+  static List<SnapshotOffer.DatasetOrSubvolume> readDatasetsOrSubvolumes(DataInput in) throws IOException {
     List<SnapshotOffer.DatasetOrSubvolume> parts = new ArrayList<>();
     for (int left = in.readUnsignedShort(); left > 0; left--) {
       SnapshotOffer.DatasetOrSubvolume part =

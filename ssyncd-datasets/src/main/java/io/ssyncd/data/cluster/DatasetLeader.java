@@ -79,7 +79,7 @@ final class DatasetLeader {
   CompletableFuture<Void> beginTerm(long epoch, WriteOrder.Fence fence) {
     LeadershipTerm term = new LeadershipTerm(epoch, fence, new CompletableFuture<>());
     latestTerm = term;
-    if (cluster.snapshotCatalogueOf(name) == null) {
+    if (cluster.findCatalogue(name) == null) {
       term.ready().complete(null);
     }
     return term.ready();
@@ -107,7 +107,7 @@ final class DatasetLeader {
   Generation startReplication(boolean restartIfAlreadyStarted, Runnable scheduleCycle)
       throws IOException {
     cluster.awaitReadBarrier();
-    DatasetCatalogue before = cluster.snapshotCatalogueOf(name);
+    DatasetCatalogue before = cluster.findCatalogue(name);
     if (before != null && !restartIfAlreadyStarted) {
       throw DatasetException.refused(
           "dataset "
@@ -121,7 +121,7 @@ final class DatasetLeader {
     String id = local.disk.adoptExistingDataAsLiveDataset(term.epoch());
     Generation first =
         local.takeInitialSnapshot(
-            term.epoch(), before == null ? 0 : before.newest().name().number());
+            term.epoch(), before == null ? 0 : before.newestGeneration().name().number());
     cluster.commit(
         name,
         before,
@@ -172,7 +172,7 @@ final class DatasetLeader {
       log.info("Dataset {} is live (writable) on this member: {}.", name, catalogue.origin());
       state.liveEpoch = term.epoch();
       state.hasData = true;
-      applications.onDatasetLive(name);
+      applications.onDatasetBecameWritable(name);
       term.ready().complete(null);
     } else {
       // The dataset is already writable on this member, but one of its child datasets may have been
@@ -189,12 +189,12 @@ final class DatasetLeader {
             .withRetentionPolicyApplied(
                 cluster.config, cluster.nonWitnessMembers(), System.currentTimeMillis());
     cluster.commit(name, catalogue, next);
-    local.prune(next, next.newest());
-    return next.newest();
+    local.pruneObsoleteSnapshots(next, next.newestGeneration());
+    return next.newestGeneration();
   }
 
   private DatasetCatalogue takeOver(DatasetCatalogue catalogue, long epoch) throws IOException {
-    if (takeover == null || !takeover.isBasedOnSameCatalogue(catalogue)) {
+    if (takeover == null || !takeover.wasStartedWithCatalogue(catalogue)) {
       takeover = new DatasetTakeover(cluster, local, replicaUpdater, catalogue);
     }
     try {

@@ -25,18 +25,18 @@ record DatasetMemberStatus(int port, SortedMap<String, LocalCopyState> stateByDa
   /**
    * The state of one dataset, as a member reports it to the other members.
    *
-   * @param live whether the dataset is writable on the member
+   * @param writable whether the dataset is writable on the member
    * @param failing whether the member's last replication cycle failed
-   * @param failingWithoutSnapshot whether that cycle failed and the member has no complete snapshot
+   * @param failingAndHasNoSnapshot whether that cycle failed and the member has no complete snapshot
    *     on disk
-   * @param hasUnreplicatedParts whether the dataset is writable on the member and has nested
+   * @param hasUnreplicatedPaths whether the dataset is writable on the member and has nested
    *     subvolumes or mounts that are not replicated
    */
   record LocalCopyState(
-      boolean live,
+      boolean writable,
       boolean failing,
-      boolean failingWithoutSnapshot,
-      boolean hasUnreplicatedParts) {}
+      boolean failingAndHasNoSnapshot,
+      boolean hasUnreplicatedPaths) {}
 
   Bytes encode() {
     return Bytes.of(
@@ -47,9 +47,9 @@ record DatasetMemberStatus(int port, SortedMap<String, LocalCopyState> stateByDa
               for (Map.Entry<String, LocalCopyState> set : stateByDatasetName.entrySet()) {
                 out.writeUTF(set.getKey());
                 out.writeByte(
-                    set.getValue().hasUnreplicatedParts() ? 2 : set.getValue().live() ? 1 : 0);
+                    set.getValue().hasUnreplicatedPaths() ? 2 : set.getValue().writable() ? 1 : 0);
                 out.writeByte(
-                    set.getValue().failingWithoutSnapshot() ? 2 : set.getValue().failing() ? 1 : 0);
+                    set.getValue().failingAndHasNoSnapshot() ? 2 : set.getValue().failing() ? 1 : 0);
               }
             }));
   }

@@ -85,8 +85,8 @@ final class DatasetReplicaUpdater {
       livePathBlocked = !cleared;
     }
     Generation heldGeneration = local.findNewestCompleteGeneration(catalogue);
-    if (catalogue.newest().isAfter(heldGeneration)
-        || catalogue.newest().isAfter(catalogue.newestCompleteGenerationOn(cluster.self))) {
+    if (catalogue.newestGeneration().isAfter(heldGeneration)
+        || catalogue.newestGeneration().isAfter(catalogue.newestCompleteGenerationOn(cluster.self))) {
       try (RemoteDatasetClient leader =
           connect(catalogue.liveMember(), catalogue.epoch(), cluster.throttle)) {
         Optional<OfferedGeneration> offered =
@@ -96,7 +96,7 @@ final class DatasetReplicaUpdater {
           if (mode == SyncMode.ROUTINE) {
             local.requireFreeSpace(catalogue, cluster::isReachable);
           }
-          heldGeneration = pull(offered.get(), catalogue);
+          heldGeneration = pullSnapshot(offered.get(), catalogue);
           leader.reportNewestLocalGeneration(heldGeneration);
         }
       }
@@ -112,7 +112,7 @@ final class DatasetReplicaUpdater {
             // Prune old snapshots only if no new leader has taken over during the transfer, because
             // a new leader may have discarded the snapshot that was just pulled.
             .epoch()) {
-      local.prune(now, heldGeneration);
+      local.pruneObsoleteSnapshots(now, heldGeneration);
       if (mode
           == SyncMode
               // If free space is below data.min-free, this check deletes an old snapshot. Run the
@@ -124,12 +124,12 @@ final class DatasetReplicaUpdater {
     return heldGeneration;
   }
 
-  private Generation pull(OfferedGeneration offered, DatasetCatalogue catalogue)
+  private Generation pullSnapshot(OfferedGeneration offered, DatasetCatalogue catalogue)
       throws IOException {
     try {
       fallback.pull(
           offered.offer(),
-          offer -> local.pull(new OfferedGeneration(offered.generation(), offer), catalogue));
+          offer -> local.pullAndVerifySnapshot(new OfferedGeneration(offered.generation(), offer), catalogue));
       return offered.generation();
     } catch (IOException e) {
       // If the connection broke, remember the snapshot so that the next attempt resumes its

@@ -26,7 +26,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
   private final Map<String, DatasetWorker> workers;
   private final Map<Requester, SnapshotOffer> offers = new ConcurrentHashMap<>();
 
-  private record Requester(String member, String set) {}
+  private record Requester(String member, String datasetName) {}
 
   DatasetRequestHandler(DatasetClusterAccess cluster, Map<String, DatasetWorker> workers) {
     this.cluster = cluster;
@@ -41,7 +41,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
     DataInput in = DatasetCodec.openMessageForReading(request);
     int kind = in.readUnsignedByte();
     Requester requester = new Requester(member, in.readUTF());
-    DatasetWorker set = workers.get(requester.set());
+    DatasetWorker set = workers.get(requester.datasetName());
     if (set == null) {
       throw DatasetException.refused(
           "the requested dataset is not configured on the sending member");
@@ -64,7 +64,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
                   set.submitHandoverRequest(in.readLong(), DatasetCodec.readCatalogue(in)), to),
               to);
       case RemoteDatasetClient.SNAPSHOT ->
-          to.write(awaitResultWhileSendingKeepAlives(set.submitSnapshot(), to).encode());
+          to.write(awaitResultWhileSendingKeepAlives(set.submitTakeSnapshot(), to).encode());
       case RemoteDatasetClient.SEND ->
           Optional.ofNullable(offers.get(requester))
               .orElseThrow(
@@ -90,7 +90,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
               DatasetCodec.writeOptional(
                   out, offered.map(OfferedGeneration::generation).orElse(null));
               if (offered.isPresent()) {
-                DatasetCodec.write(out, offered.get().offer().parts());
+                DatasetCodec.write(out, offered.get().offer().datasetsOrSubvolumes());
               }
             }));
   }

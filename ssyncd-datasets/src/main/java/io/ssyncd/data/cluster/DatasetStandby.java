@@ -61,7 +61,7 @@ final class DatasetStandby {
    */
   Generation pullOnOperatorRequest(Runnable scheduleCycle) throws IOException {
     cluster.awaitReadBarrier();
-    Generation newest = cluster.requireCatalogue(name).newest();
+    Generation newest = cluster.requireCatalogue(name).newestGeneration();
     if (cluster.requireCatalogue(name).liveMember().equals(cluster.self)) {
       throw DatasetException.refused(
           "dataset "

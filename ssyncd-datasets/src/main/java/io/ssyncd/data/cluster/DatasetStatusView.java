@@ -37,13 +37,13 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
   }
 
   /** Returns whether the dataset is writable on the current leader. */
-  boolean isLiveOnLeader(String set) {
-    DatasetCatalogue catalogue = cluster.snapshotCatalogueOf(set);
+  boolean isWritableOnLeader(String datasetName) {
+    DatasetCatalogue catalogue = cluster.findCatalogue(datasetName);
     return catalogue != null
         && catalogue.epoch() == cluster.epoch()
         && cluster.isReachable(catalogue.liveMember())
-        && datasetStateOn(catalogue.liveMember(), set)
-            .filter(DatasetMemberStatus.LocalCopyState::live)
+        && datasetStateOn(catalogue.liveMember(), datasetName)
+            .filter(DatasetMemberStatus.LocalCopyState::writable)
             .isPresent();
   }
 
@@ -51,52 +51,52 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
    * Returns whether the leader's copy of the dataset has nested mounts or subvolumes that are not
    * replicated.
    */
-  boolean leaderHasUnreplicatedParts(String set, DatasetCatalogue catalogue) {
+  boolean leaderHasUnreplicatedParts(String datasetName, DatasetCatalogue catalogue) {
     return cluster.isReachable(catalogue.liveMember())
-        && datasetStateOn(catalogue.liveMember(), set)
-            .filter(DatasetMemberStatus.LocalCopyState::hasUnreplicatedParts)
+        && datasetStateOn(catalogue.liveMember(), datasetName)
+            .filter(DatasetMemberStatus.LocalCopyState::hasUnreplicatedPaths)
             .isPresent();
   }
 
-  DatasetStatus status(String set) {
-    Optional<DatasetCatalogue> catalogue = Optional.ofNullable(cluster.snapshotCatalogueOf(set));
-    Optional<DatasetWorker> worker = Optional.ofNullable(workers.get(set));
+  DatasetStatus status(String datasetName) {
+    Optional<DatasetCatalogue> catalogue = Optional.ofNullable(cluster.findCatalogue(datasetName));
+    Optional<DatasetWorker> worker = Optional.ofNullable(workers.get(datasetName));
     return new DatasetStatus(
-        set,
+        datasetName,
         catalogue.map(DatasetCatalogue::liveMember).orElse(null),
-        isLiveOnLeader(set),
+        isWritableOnLeader(datasetName),
         cluster.nonWitnessMembers().stream()
             .filter(ClusterLink.Member::reachable)
             .map(ClusterLink.Member::name)
             .filter(
                 member ->
-                    datasetStateOn(member, set)
+                    datasetStateOn(member, datasetName)
                         .filter(DatasetMemberStatus.LocalCopyState::failing)
                         .isPresent())
             .toList(),
         catalogue.map(DatasetCatalogue::origin).orElse(""),
         catalogue.map(DatasetCatalogue::generations).orElse(List.of()),
-        catalogue.map(its -> replicaStatuses(set, its)).orElse(List.of()),
-        diskStatus(set).preservedCopies(),
-        diskStatus(set).freeBytes(),
+        catalogue.map(its -> replicaStatuses(datasetName, its)).orElse(List.of()),
+        diskStatus(datasetName).preservedCopies(),
+        diskStatus(datasetName).freeBytes(),
         worker.map(its -> its.replicaUpdater.pulledBytes.sum()).orElse(0L),
         worker.map(its -> its.failures.sum()).orElse(0L));
   }
 
-  private List<DatasetStatus.Replica> replicaStatuses(String set, DatasetCatalogue catalogue) {
+  private List<DatasetStatus.Replica> replicaStatuses(String datasetName, DatasetCatalogue catalogue) {
     return cluster.nonWitnessMembers().stream()
         .filter(member -> !member.name().equals(catalogue.liveMember()))
-        .map(member -> replicaStatus(set, catalogue, member))
+        .map(member -> replicaStatus(datasetName, catalogue, member))
         .toList();
   }
 
   private DatasetStatus.Replica replicaStatus(
-      String set, DatasetCatalogue catalogue, ClusterLink.Member member) {
+      String datasetName, DatasetCatalogue catalogue, ClusterLink.Member member) {
     DatasetCatalogue.ReplicaState copy = catalogue.replicas().get(member.name());
-    Generation newest = catalogue.newest();
+    Generation newest = catalogue.newestGeneration();
     boolean lost =
-        datasetStateOn(member.name(), set)
-            .filter(DatasetMemberStatus.LocalCopyState::failingWithoutSnapshot)
+        datasetStateOn(member.name(), datasetName)
+            .filter(DatasetMemberStatus.LocalCopyState::failingAndHasNoSnapshot)
             .isPresent();
     if (copy == null || copy.newestComplete() == null || lost) {
       return new DatasetStatus.Replica(
@@ -115,57 +115,57 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
         Math.max(0, newest.totalWrittenBytes() - common.totalWrittenBytes()));
   }
 
-  List<Warning> warnings(String set) {
-    List<Warning> all = new ArrayList<>(localWarnings(set));
+  List<Warning> warnings(String datasetName) {
+    List<Warning> all = new ArrayList<>(localWarnings(datasetName));
     for (ClusterLink.Member member : cluster.nonWitnessMembers()) {
-      if (member.reachable() && datasetStateOn(member.name(), set).isEmpty()) {
+      if (member.reachable() && datasetStateOn(member.name(), datasetName).isEmpty()) {
         all.add(
             WarningCatalogue.DATA_DIFFER.createWarning(
-                member.name() + " does not have dataset " + set + " in data.sets",
+                member.name() + " does not have dataset " + datasetName + " in data.sets",
                 WarningField.MEMBER.withValue(member.name())));
       } else if (member.reachable()
           && !member.self()
-          && datasetStateOn(member.name(), set)
+          && datasetStateOn(member.name(), datasetName)
               .filter(DatasetMemberStatus.LocalCopyState::failing)
               .isPresent()) {
         all.add(
             WarningCatalogue.DATA_BEHIND.createWarning(
                 "dataset "
-                    + set
+                    + datasetName
                     + ": replication is failing on "
                     + member.name()
                     + ". Run ssyncdctl status on that member to see the cause",
                 WarningField.MEMBER.withValue(member.name())));
       }
     }
-    DatasetCatalogue catalogue = cluster.snapshotCatalogueOf(set);
+    DatasetCatalogue catalogue = cluster.findCatalogue(datasetName);
     if (catalogue == null) {
       all.add(
           WarningCatalogue.DATA_NOT_STARTED.createWarning(
-              "dataset " + set + " has not been started, so none of its data is replicated"));
+              "dataset " + datasetName + " has not been started, so none of its data is replicated"));
       return all;
     }
-    if (!isLiveOnLeader(set)) {
+    if (!isWritableOnLeader(datasetName)) {
       all.add(
           WarningCatalogue.DATA_NOT_LIVE.createWarning(
               "dataset "
-                  + set
+                  + datasetName
                   + " is not live (writable) on the leader. It was last live on "
                   + catalogue.liveMember()));
     }
-    replicaStatuses(set, catalogue)
-        .forEach(copy -> all.addAll(replicaWarnings(set, catalogue, copy)));
+    replicaStatuses(datasetName, catalogue)
+        .forEach(copy -> all.addAll(replicaWarnings(datasetName, catalogue, copy)));
     return all;
   }
 
   private List<Warning> replicaWarnings(
-      String set, DatasetCatalogue catalogue, DatasetStatus.Replica replica) {
+      String datasetName, DatasetCatalogue catalogue, DatasetStatus.Replica replica) {
     Duration age = replica.timeSinceInSync();
     DatasetCatalogue.ReplicaState known = catalogue.replicas().get(replica.member());
     if (age == null || known == null) {
       return List.of(
           WarningCatalogue.DATA_BEHIND.createWarning(
-              "dataset " + set + ": " + replica.member() + " has no complete replica",
+              "dataset " + datasetName + ": " + replica.member() + " has no complete replica",
               WarningField.MEMBER.withValue(replica.member())));
     }
     List<Warning> all = new ArrayList<>();
@@ -173,7 +173,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
       all.add(
           WarningCatalogue.DATA_BEHIND.createWarning(
               "dataset "
-                  + set
+                  + datasetName
                   + ": the replica on "
                   + replica.member()
                   + " is "
@@ -185,11 +185,11 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
         cluster.config.absentMemberRetention().minus(elapsedSince(known.lastContactMs()));
     if (!replica.reachable()
         && left.compareTo(ADVANCE_WARNING) < 0
-        && !diskStatus(set).supportsBookmarks()) {
+        && !diskStatus(datasetName).supportsBookmarks()) {
       all.add(
           WarningCatalogue.DATA_AWAY.createWarning(
               "dataset "
-                  + set
+                  + datasetName
                   + ": "
                   + replica.member()
                   + " is unreachable and may need a full copy "
@@ -201,20 +201,20 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
     return all;
   }
 
-  private List<Warning> localWarnings(String set) {
+  private List<Warning> localWarnings(String datasetName) {
     List<Warning> all = new ArrayList<>();
-    Optional.ofNullable(workers.get(set))
+    Optional.ofNullable(workers.get(datasetName))
         .map(DatasetWorker::lastReplicationFailure)
-        .ifPresent(failure -> all.add(failureToWarning(set, failure)));
-    DatasetDriver.DiskStatus localDiskStatus = diskStatus(set);
+        .ifPresent(failure -> all.add(failureToWarning(datasetName, failure)));
+    DatasetDriver.DiskStatus localDiskStatus = diskStatus(datasetName);
     if (!localDiskStatus.preservedCopies().isEmpty()) {
       all.add(
           WarningCatalogue.DATA_ASIDE.createWarning(
               "dataset "
-                  + set
+                  + datasetName
                   + ": this member kept copies of local data that may be missing from the leader's"
                   + " dataset. The preserved copies are in data.sets."
-                  + set
+                  + datasetName
                   + ".copies: "
                   + String.join(", ", localDiskStatus.preservedCopies())));
     }
@@ -222,17 +222,17 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
       all.add(
           WarningCatalogue.DATA_NESTED.createWarning(
               "dataset "
-                  + set
+                  + datasetName
                   + ": these nested subvolumes or mounts are not replicated: "
                   + formatTruncatedNameList(localDiskStatus.unreplicatedPaths())));
     }
-    DatasetCatalogue catalogue = cluster.snapshotCatalogueOf(set);
+    DatasetCatalogue catalogue = cluster.findCatalogue(datasetName);
     if (catalogue != null && !catalogue.liveMember().equals(cluster.self)) {
       if (!localDiskStatus.strayPaths().isEmpty()) {
         all.add(
             WarningCatalogue.DATA_STRAY.createWarning(
                 "dataset "
-                    + set
+                    + datasetName
                     + ": this standby has local files at "
                     + formatTruncatedNameList(localDiskStatus.strayPaths())
                     + ". They are not replicated, and if this member takes over, ssyncd will move"
@@ -242,7 +242,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
         all.add(
             WarningCatalogue.DATA_FAILED.createWarning(
                 "dataset "
-                    + set
+                    + datasetName
                     + " would fail to go live (become writable) on this member: "
                     + formatTruncatedNameList(localDiskStatus.promotionBlockers())));
       }
@@ -256,8 +256,8 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
         + (shown < names.size() ? " and " + (names.size() - shown) + " more" : "");
   }
 
-  private static Warning failureToWarning(String set, Exception failure) {
-    String text = "dataset " + set + ": " + failure.getMessage();
+  private static Warning failureToWarning(String datasetName, Exception failure) {
+    String text = "dataset " + datasetName + ": " + failure.getMessage();
     return switch (DatasetException.reasonOf(failure)) {
       case FULL -> WarningCatalogue.DATA_FULL.createWarning(text);
       case BUSY -> WarningCatalogue.DATA_BUSY.createWarning(text);
@@ -265,18 +265,18 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
     };
   }
 
-  private DatasetDriver.DiskStatus diskStatus(String set) {
-    return Optional.ofNullable(workers.get(set))
+  private DatasetDriver.DiskStatus diskStatus(String datasetName) {
+    return Optional.ofNullable(workers.get(datasetName))
         .map(DatasetWorker::diskStatus)
         .orElse(DatasetDriver.DiskStatus.UNKNOWN);
   }
 
-  private Optional<DatasetMemberStatus.LocalCopyState> datasetStateOn(String member, String set) {
+  private Optional<DatasetMemberStatus.LocalCopyState> datasetStateOn(String member, String datasetName) {
     return member.equals(cluster.self)
-        ? Optional.ofNullable(workers.get(set)).map(DatasetWorker::localCopyState)
+        ? Optional.ofNullable(workers.get(datasetName)).map(DatasetWorker::localCopyState)
         : cluster
             .lastReportedStatus(member)
-            .map(memberStatus -> memberStatus.stateByDatasetName().get(set));
+            .map(memberStatus -> memberStatus.stateByDatasetName().get(datasetName));
   }
 
   private static Duration elapsedSince(long timestampMs) {

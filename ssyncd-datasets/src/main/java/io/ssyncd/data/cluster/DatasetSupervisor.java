@@ -95,7 +95,7 @@ final class DatasetSupervisor {
           (name, worker) -> {
             worker.replicaUpdater.cancelTransferFromEarlierEpoch(epoch);
             states.put(name, worker.localCopyState());
-            if (view.isLiveOnLeader(name)) {
+            if (view.isWritableOnLeader(name)) {
               worker.clearTakeoverFailure();
             }
             wakeWorkerIfEpochOrSnapshotsChanged(name, worker, epoch);
@@ -115,7 +115,7 @@ final class DatasetSupervisor {
    * leader's list of snapshots also wakes the worker.
    */
   private void wakeWorkerIfEpochOrSnapshotsChanged(String name, DatasetWorker worker, long epoch) {
-    DatasetCatalogue now = cluster.snapshotCatalogueOf(name);
+    DatasetCatalogue now = cluster.findCatalogue(name);
     if (now != null) {
       List<Object> observedState =
           now.liveMember().equals(cluster.self)
@@ -162,8 +162,8 @@ final class DatasetSupervisor {
         .toList();
   }
 
-  DatasetWorker requireWorker(String set) throws DatasetException {
-    DatasetWorker worker = workers.get(set);
+  DatasetWorker requireWorker(String datasetName) throws DatasetException {
+    DatasetWorker worker = workers.get(datasetName);
     if (worker == null) {
       throw DatasetException.refused(
           cluster.self
@@ -173,16 +173,16 @@ final class DatasetSupervisor {
     return worker;
   }
 
-  DatasetSnapshotResponse takeSnapshotOnLeader(String set) throws IOException {
-    DatasetWorker worker = requireWorker(set);
+  DatasetSnapshotResponse takeSnapshotOnLeader(String datasetName) throws IOException {
+    DatasetWorker worker = requireWorker(datasetName);
     cluster.awaitReadBarrier();
-    String live = cluster.requireCatalogue(set).liveMember();
+    String live = cluster.requireCatalogue(datasetName).liveMember();
     if (live.equals(cluster.self)) {
-      return BlockingWaits.awaitResult(worker.submitSnapshot());
+      return BlockingWaits.awaitResult(worker.submitTakeSnapshot());
     }
     try (RemoteDatasetClient remote =
-        new RemoteDatasetClient(cluster, live, set, cluster.throttle, new LongAdder())) {
-      return remote.requestSnapshot();
+        new RemoteDatasetClient(cluster, live, datasetName, cluster.throttle, new LongAdder())) {
+      return remote.requestNewSnapshot();
     }
   }
 
@@ -192,7 +192,7 @@ final class DatasetSupervisor {
    */
   void awaitSuccessorCatchUp(String successor) throws IOException {
     long began = System.nanoTime();
-    for (String set : workers.keySet().stream().filter(view::isLiveOnLeader).toList()) {
+    for (String set : workers.keySet().stream().filter(view::isWritableOnLeader).toList()) {
       boolean knownIncomplete = view.leaderHasUnreplicatedParts(set, cluster.requireCatalogue(set));
       try {
         // Cancel the leadership transfer if the snapshot reveals a new mount or subvolume inside
@@ -215,10 +215,10 @@ final class DatasetSupervisor {
         log.warn(
             "Dataset {}: could not take a snapshot before the handover: {}", set, e.getMessage());
       }
-      Generation last = cluster.requireCatalogue(set).newest();
+      Generation last = cluster.requireCatalogue(set).newestGeneration();
       if (!BlockingWaits.pollUntil(
           () ->
-              snapshotCatalogueOf(set)
+              findCatalogue(set)
                   .filter(now -> !last.isAfter(now.newestCompleteGenerationOn(successor)))
                   .isPresent(),
           HANDOVER_TIMEOUT.minusNanos(System.nanoTime() - began))) {
@@ -233,11 +233,11 @@ final class DatasetSupervisor {
     }
   }
 
-  void awaitDatasetsLiveOn(String successor) throws IOException {
+  void awaitDatasetsWritableOn(String successor) throws IOException {
     Predicate<String> live =
         set ->
-            snapshotCatalogueOf(set)
-                .map(now -> now.liveMember().equals(successor) && view.isLiveOnLeader(set))
+            findCatalogue(set)
+                .map(now -> now.liveMember().equals(successor) && view.isWritableOnLeader(set))
                 .orElse(true);
     if (!BlockingWaits.pollUntil(
         () -> workers.keySet().stream().allMatch(live), HANDOVER_TIMEOUT)) {
@@ -249,8 +249,8 @@ final class DatasetSupervisor {
     }
   }
 
-  Optional<DatasetCatalogue> snapshotCatalogueOf(String datasetName) {
-    return Optional.ofNullable(cluster.snapshotCatalogueOf(datasetName));
+  Optional<DatasetCatalogue> findCatalogue(String datasetName) {
+    return Optional.ofNullable(cluster.findCatalogue(datasetName));
   }
 
   /**

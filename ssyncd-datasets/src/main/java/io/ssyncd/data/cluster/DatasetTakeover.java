@@ -55,8 +55,8 @@ final class DatasetTakeover {
     this.throttle = new TransferThrottle(cluster.config.streams(), cluster.config.bytesPerSecond());
   }
 
-  boolean isBasedOnSameCatalogue(DatasetCatalogue currentCatalogue) {
-    return catalogue.equals(currentCatalogue);
+  boolean wasStartedWithCatalogue(DatasetCatalogue expectedCatalogue) {
+    return catalogue.equals(expectedCatalogue);
   }
 
   /**
@@ -97,7 +97,7 @@ final class DatasetTakeover {
     if (newestLocal == null) {
       // This member has no replica and needs a slow full transfer. Run that transfer before asking
       // the previous leader to take the dataset offline, to keep the outage short.
-      pullNewest();
+      pullNewestSnapshotFromPeers();
     }
     if (!wasWritableOnThisMember) {
       // Ask the previous leader to hand over the dataset even if it no longer responds through
@@ -105,7 +105,7 @@ final class DatasetTakeover {
       pullSnapshotFromMember(
           catalogue.liveMember(), remote -> remote.requestHandover(epoch, catalogue));
     }
-    pullNewest();
+    pullNewestSnapshotFromPeers();
     if (newestLocal == null) {
       throw new IOException("no reachable member has a complete replica");
     }
@@ -124,9 +124,9 @@ final class DatasetTakeover {
         : local.findNewestCompleteGeneration(catalogue);
   }
 
-  private void pullNewest() throws IOException {
+  private void pullNewestSnapshotFromPeers() throws IOException {
     for (ClusterLink.Member member : cluster.nonWitnessMembers()) {
-      if (!member.self() && member.reachable() && catalogue.newest().isAfter(newestLocal)) {
+      if (!member.self() && member.reachable() && catalogue.newestGeneration().isAfter(newestLocal)) {
         pullSnapshotFromMember(member.name(), remote -> remote.requestOffer(newestLocal, null));
       }
     }
@@ -141,7 +141,7 @@ final class DatasetTakeover {
         OfferedGeneration offered = request.send(remote).orElse(null);
         if (offered != null && offered.generation().isAfter(newestLocal)) {
           hasNewer = true;
-          newestLocal = local.pull(offered, catalogue);
+          newestLocal = local.pullAndVerifySnapshot(offered, catalogue);
         } else if (offered != null
             && newestLocal != null
             && newestLocal.snapshot().equals(offered.generation().snapshot())) {

@@ -137,7 +137,7 @@ final class DatasetWorker {
    * newer leader has asked this member to hand the dataset over yet.
    */
   boolean isAwaitingHandoverRequest() {
-    DatasetCatalogue catalogue = cluster.snapshotCatalogueOf(name);
+    DatasetCatalogue catalogue = cluster.findCatalogue(name);
     return catalogue != null
         && catalogue.liveMember().equals(cluster.self)
         && state.releasedToEpoch <= catalogue.epoch();
@@ -147,11 +147,11 @@ final class DatasetWorker {
     return submit(() -> leader.startReplication(restartIfAlreadyStarted, this::wake));
   }
 
-  Future<DatasetSnapshotResponse> submitSnapshot() {
+  Future<DatasetSnapshotResponse> submitTakeSnapshot() {
     return submit(leader::takeSnapshotOnRequest);
   }
 
-  Future<Generation> submitPull() {
+  Future<Generation> submitPullSnapshot() {
     return submit(() -> standby.pullOnOperatorRequest(this::wake));
   }
 
@@ -261,7 +261,7 @@ final class DatasetWorker {
   }
 
   private Duration snapshotOrPullOnce() throws IOException {
-    if (cluster.snapshotCatalogueOf(name) == null) {
+    if (cluster.findCatalogue(name) == null) {
       local.disk.checkHostRequirements();
       return IDLE_INTERVAL;
     }
@@ -272,7 +272,7 @@ final class DatasetWorker {
       log.debug("Dataset {}: replication is paused until there is a quorum.", name, e);
       return MIN_RETRY_DELAY;
     }
-    recoverInterruptedWorkAndDetectLocalData();
+    recoverAndCheckForUsableData();
     DatasetLeader.LeadershipTerm now = leader.activeTerm();
     try {
       if (now != null) {
@@ -290,7 +290,7 @@ final class DatasetWorker {
       }
       return cluster.link.leads()
               || (heldGeneration != null
-                  && cluster.requireCatalogue(name).newest().isAfter(heldGeneration))
+                  && cluster.requireCatalogue(name).newestGeneration().isAfter(heldGeneration))
           ? MIN_RETRY_DELAY
           : IDLE_INTERVAL;
     } finally {
@@ -298,7 +298,7 @@ final class DatasetWorker {
     }
   }
 
-  private void recoverInterruptedWorkAndDetectLocalData() throws IOException {
+  private void recoverAndCheckForUsableData() throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     try {
       // Check the host's requirements in every cycle on a standby or after a failure. An idle
@@ -314,7 +314,7 @@ final class DatasetWorker {
       // data start --force".
       String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveDatasetId() : null;
       state.hasData =
-          (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveId())))
+          (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveDatasetId())))
               || local.findNewestCompleteGeneration(catalogue) != null;
     } catch (IOException e) {
       state.hasData = false;

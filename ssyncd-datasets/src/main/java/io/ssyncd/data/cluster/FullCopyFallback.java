@@ -63,8 +63,8 @@ final class FullCopyFallback {
   private static SnapshotOffer toFullTransferOffer(SnapshotOffer offer) {
     return new SnapshotOffer() {
       @Override
-      public List<DatasetOrSubvolume> parts() {
-        return offer.parts().stream()
+      public List<DatasetOrSubvolume> datasetsOrSubvolumes() {
+        return offer.datasetsOrSubvolumes().stream()
             .map(
                 part ->
                     new DatasetOrSubvolume(part.path(), part.id(), List.of(), part.properties()))

@@ -60,18 +60,18 @@ final class RemoteDatasetClient implements AutoCloseable {
    * Tells the other member which snapshot this member has, and returns a newer snapshot that can be
    * pulled from it, if any.
    *
-   * @param heldGeneration this member's newest snapshot, or null if it has none
-   * @param toResume a snapshot whose interrupted transfer should be finished, if the other member
+   * @param newestLocal this member's newest snapshot, or null if it has none
+   * @param generationToResume a snapshot whose interrupted transfer should be finished, if the other member
    *     still has it
    */
   Optional<OfferedGeneration> requestOffer(
-      @Nullable Generation heldGeneration, @Nullable Generation toResume) throws IOException {
+      @Nullable Generation newestLocal, @Nullable Generation generationToResume) throws IOException {
     return sendRequestAndReadOffer(
         encodeRequest(
             OFFER,
             out -> {
-              DatasetCodec.writeOptional(out, heldGeneration);
-              DatasetCodec.writeOptional(out, toResume);
+              DatasetCodec.writeOptional(out, newestLocal);
+              DatasetCodec.writeOptional(out, generationToResume);
             }));
   }
 
@@ -101,7 +101,7 @@ final class RemoteDatasetClient implements AutoCloseable {
             }));
   }
 
-  DatasetSnapshotResponse requestSnapshot() throws IOException {
+  DatasetSnapshotResponse requestNewSnapshot() throws IOException {
     return DatasetSnapshotResponse.decode(client.sendRequest(encodeRequest(SNAPSHOT, out -> {})));
   }
 
@@ -112,13 +112,13 @@ final class RemoteDatasetClient implements AutoCloseable {
     if (generation == null) {
       return Optional.empty();
     }
-    List<SnapshotOffer.DatasetOrSubvolume> parts = DatasetCodec.readParts(in);
+    List<SnapshotOffer.DatasetOrSubvolume> parts = DatasetCodec.readDatasetsOrSubvolumes(in);
     return Optional.of(
         new OfferedGeneration(
             generation,
             new SnapshotOffer() {
               @Override
-              public List<DatasetOrSubvolume> parts() {
+              public List<DatasetOrSubvolume> datasetsOrSubvolumes() {
                 return parts;
               }
 
@@ -145,10 +145,10 @@ final class RemoteDatasetClient implements AutoCloseable {
         });
   }
 
-  private byte[] encodeRequest(int kind, DatasetCodec.DatasetFieldWriter bodyWriter) {
+  private byte[] encodeRequest(int requestType, DatasetCodec.DatasetFieldWriter bodyWriter) {
     return DatasetCodec.encodeMessage(
         out -> {
-          out.writeByte(kind);
+          out.writeByte(requestType);
           out.writeUTF(set);
           bodyWriter.write(out);
         });

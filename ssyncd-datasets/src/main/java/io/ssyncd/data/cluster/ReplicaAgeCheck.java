@@ -73,7 +73,7 @@ final class ReplicaAgeCheck {
       long pulledBytes,
       boolean lastReplicationFailed,
       long nowNanos) {
-    Generation newest = catalogue.newest();
+    Generation newest = catalogue.newestGeneration();
     if (!catalogue.liveMember().equals(leader)) {
       leader = catalogue.liveMember();
       gapsNanos.clear();

@@ -47,7 +47,7 @@ final class SnapshotOfferProvider {
     Generation complete =
         preferredAvailable
             ? generationToResume
-            : catalogue.newest().isAfter(requesterNewest)
+            : catalogue.newestGeneration().isAfter(requesterNewest)
                 ? local.findNewestCompleteGeneration(catalogue)
                 : null;
     Generation newer = complete != null && complete.isAfter(requesterNewest) ? complete : null;

@@ -125,7 +125,7 @@ final class BtrfsDriver implements DatasetDriver {
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
     deleteIncompleteSnapshots();
-    setAsideSnapshotsSharingReceivedUuid(epoch);
+    preserveSnapshotsWithInheritedUuid(epoch);
     retired.deleteOrPreserveQuarantinedSubvolumes(epoch);
   }
 
@@ -135,7 +135,7 @@ final class BtrfsDriver implements DatasetDriver {
    * this UUID cannot be told apart or sent. They are not deleted, because their data may exist only
    * on this member.
    */
-  private void setAsideSnapshotsSharingReceivedUuid(long epoch) throws IOException {
+  private void preserveSnapshotsWithInheritedUuid(long epoch) throws IOException {
     List<GenerationName> inherited =
         snapshots().stream()
             .map(DatasetSnapshot::name)
@@ -310,7 +310,7 @@ final class BtrfsDriver implements DatasetDriver {
             "", readSubvolumeInfo(snapshotPath(name)).id(), List.copyOf(bases.keySet()), Map.of());
     return new SnapshotOffer() {
       @Override
-      public List<DatasetOrSubvolume> parts() {
+      public List<DatasetOrSubvolume> datasetsOrSubvolumes() {
         return List.of(part);
       }
 
@@ -324,7 +324,7 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public void pullSnapshot(GenerationName name, SnapshotOffer from, long epoch) throws IOException {
-    SnapshotOffer.DatasetOrSubvolume part = from.parts().get(0);
+    SnapshotOffer.DatasetOrSubvolume part = from.datasetsOrSubvolumes().get(0);
     String base =
         snapshots().stream()
             .map(DatasetSnapshot::id)
@@ -373,7 +373,7 @@ final class BtrfsDriver implements DatasetDriver {
    * is on disk. The btrfs "received UUID" cannot show completeness, because btrfs writes that UUID
    * to disk before the data.
    */
-  private void createSnapshotAtomically(GenerationName name, SnapshotCreator creation)
+  private void createSnapshotAtomically(GenerationName name, SnapshotCreator creator)
       throws IOException {
     // Fail early if the snapshot already exists. Otherwise the ".partial" marker file would cause
     // the existing snapshot to be deleted as incomplete.
@@ -383,7 +383,7 @@ final class BtrfsDriver implements DatasetDriver {
     }
     Path marker = Files.createFile(Path.of(snapshotPath(name) + PARTIAL_SUFFIX));
     try {
-      creation.createSnapshot();
+      creator.createSnapshot();
       syncFileSystem();
       Files.delete(marker);
       syncFileSystem();

@@ -145,7 +145,7 @@ final class BtrfsPreservedCopies {
    */
   private void deleteRecursively(
       Path path,
-      SafeToDeleteProof proof,
+      SafeToDeleteProof safetyCheck,
       boolean dryRun,
       boolean deletePlainFiles,
       List<String> foundSubvolumePaths)
@@ -162,13 +162,13 @@ final class BtrfsPreservedCopies {
       }
       for (Path child : children) {
         deleteRecursively(
-            child, proof, dryRun, deletePlainFiles && !subvolume, foundSubvolumePaths);
+            child, safetyCheck, dryRun, deletePlainFiles && !subvolume, foundSubvolumePaths);
       }
     }
     if (subvolume) {
       foundSubvolumePaths.add(path.toString());
       if (!dryRun) {
-        subvolumes.delete(path, proof);
+        subvolumes.delete(path, safetyCheck);
       }
     } else if (deletePlainFiles && !dryRun) {
       Files.delete(path);
@@ -180,7 +180,7 @@ final class BtrfsPreservedCopies {
    * goes there if it cannot be moved into the directory {@code copies}. That directory then holds a
    * symbolic link to the returned path.
    */
-  private Path hiddenPathNextToLiveSubvolume(Path entry) {
-    return live.resolveSibling("." + entry.getFileName());
+  private Path hiddenPathNextToLiveSubvolume(Path preservedCopyPath) {
+    return live.resolveSibling("." + preservedCopyPath.getFileName());
   }
 }

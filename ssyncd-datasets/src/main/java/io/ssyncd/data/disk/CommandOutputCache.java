@@ -24,7 +24,7 @@ final class CommandOutputCache {
 
   /** Runs a command on a cache miss, and returns its output lines. */
   interface CommandRunner {
-    List<String> load(List<String> command) throws IOException;
+    List<String> run(List<String> command) throws IOException;
   }
 
   /**
@@ -41,10 +41,10 @@ final class CommandOutputCache {
     cache.clear();
   }
 
-  synchronized List<String> get(List<String> command, CommandRunner loader) throws IOException {
+  synchronized List<String> getOrRun(List<String> command, CommandRunner runner) throws IOException {
     CachedOutput last = enabled ? cache.get(command) : null;
     if (last == null || System.nanoTime() - last.atNanos() > MAX_AGE.toNanos()) {
-      last = new CachedOutput(loader.load(command), System.nanoTime());
+      last = new CachedOutput(runner.run(command), System.nanoTime());
       cache.put(List.copyOf(command), last);
     }
     return last.lines();

@@ -11,10 +11,10 @@ public final class DatasetDrivers {
   private DatasetDrivers() {}
 
   /** Creates the driver for a dataset without accessing the disk. */
-  public static DatasetDriver create(Dataset set) {
-    return switch (set.fileSystem()) {
-      case ZFS -> new ZfsDriver(set, new FileSystemCommand(List.of("zfs")));
-      case BTRFS -> new BtrfsDriver(set, new FileSystemCommand(List.of("btrfs")));
+  public static DatasetDriver create(Dataset dataset) {
+    return switch (dataset.fileSystem()) {
+      case ZFS -> new ZfsDriver(dataset, new FileSystemCommand(List.of("zfs")));
+      case BTRFS -> new BtrfsDriver(dataset, new FileSystemCommand(List.of("btrfs")));
     };
   }
 
@@ -22,9 +22,9 @@ public final class DatasetDrivers {
    * Returns why this host cannot hold the dataset, or an empty result if it can. Changes nothing on
    * disk.
    */
-  public static Optional<String> findUnmetHostRequirement(Dataset set) {
+  public static Optional<String> findUnmetHostRequirement(Dataset dataset) {
     try {
-      create(set).checkHostRequirements();
+      create(dataset).checkHostRequirements();
       return Optional.empty();
     } catch (IOException e) {
       return Optional.of(String.valueOf(e.getMessage()));

@@ -111,8 +111,8 @@ final class DatasetMountInfo {
             root -> root.contains(" master:") && hostMountInfo.lines().noneMatch(root::equals));
   }
 
-  private static String readMountInfo(String process) throws IOException {
+  private static String readMountInfo(String pidOrSelf) throws IOException {
     return new String(
-        Files.readAllBytes(Path.of("/proc", process, "mountinfo")), StandardCharsets.UTF_8);
+        Files.readAllBytes(Path.of("/proc", pidOrSelf, "mountinfo")), StandardCharsets.UTF_8);
   }
 }

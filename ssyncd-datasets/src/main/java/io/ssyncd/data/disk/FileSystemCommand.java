@@ -259,9 +259,9 @@ class FileSystemCommand {
       }
     }
 
-    boolean exitsWithin(Duration time) throws InterruptedIOException {
+    boolean exitsWithin(Duration timeout) throws InterruptedIOException {
       try {
-        return child.awaitExit(time);
+        return child.awaitExit(timeout);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
         throw new InterruptedIOException(this + " was interrupted");

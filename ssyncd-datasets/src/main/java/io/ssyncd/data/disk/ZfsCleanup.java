@@ -29,13 +29,13 @@ final class ZfsCleanup {
    * Discards a dataset's partially received stream. Its snapshots and current contents are
    * unaffected.
    */
-  void discardPartiallyReceivedStream(ZfsDatasetInfo part) throws IOException {
+  void discardPartiallyReceivedStream(ZfsDatasetInfo dataset) throws IOException {
     pool.invalidateCache();
     // Check that there is still a partial stream to abort. A failed "zfs receive" may already have
     // removed that stream, or even the dataset that it was creating.
-    if (pool.exists(part.name())
-        && !pool.getProperty("receive_resume_token", part.name()).equals("-")) {
-      zfs.destroy(SafeToDeleteProof.forIncompleteData(part.name()), "receive", "-A", part.name());
+    if (pool.exists(dataset.name())
+        && !pool.getProperty("receive_resume_token", dataset.name()).equals("-")) {
+      zfs.destroy(SafeToDeleteProof.forIncompleteData(dataset.name()), "receive", "-A", dataset.name());
     }
   }
 
@@ -79,11 +79,11 @@ final class ZfsCleanup {
    *
    * @return false if any other data would be lost; the dataset is then unchanged
    */
-  boolean rollBackIfNoDataIsLost(String dataset, SnapshotOrBookmark to) throws IOException {
+  boolean rollBackIfNoDataIsLost(String dataset, SnapshotOrBookmark targetSnapshot) throws IOException {
     pool.invalidateCache();
     ZfsDatasetInfo part = pool.listTree(dataset).get(0);
     List<SnapshotOrBookmark> laterSnapshots =
-        part.snapshots().stream().filter(each -> each.creationTxg() > to.creationTxg()).toList();
+        part.snapshots().stream().filter(each -> each.creationTxg() > targetSnapshot.creationTxg()).toList();
     SafeToDeleteProof proof =
         SafeToDeleteProof.forIncompleteData(dataset)
             .invalidatedBy(findReasonsToKeepSnapshots(laterSnapshots, pool.listTree(pool.replica)))
@@ -93,7 +93,7 @@ final class ZfsCleanup {
       log.warn("{}. ssyncd does not roll back this ZFS dataset.", proof);
       return false;
     }
-    zfs.destroy(proof, "rollback", "-r", to.name());
+    zfs.destroy(proof, "rollback", "-r", targetSnapshot.name());
     return true;
   }
 
@@ -101,25 +101,25 @@ final class ZfsCleanup {
    * Returns the reasons why a dataset may contain data that its last ssyncd snapshot lacks. The
    * check includes writes in the ZFS intent log and in later snapshots of other tools.
    */
-  List<String> findUnsnapshottedChanges(ZfsDatasetInfo part) throws IOException {
-    List<SnapshotOrBookmark> managedSnapshots = part.managedSnapshots();
+  List<String> findUnsnapshottedChanges(ZfsDatasetInfo dataset) throws IOException {
+    List<SnapshotOrBookmark> managedSnapshots = dataset.managedSnapshots();
     if (managedSnapshots.isEmpty()) {
-      return List.of(part.name() + " is not part of any replicated snapshot");
+      return List.of(dataset.name() + " is not part of any replicated snapshot");
     }
-    if (part.isMounted()) {
-      return List.of(part.name() + " is mounted");
+    if (dataset.isMounted()) {
+      return List.of(dataset.name() + " is mounted");
     }
     SnapshotOrBookmark last = managedSnapshots.get(managedSnapshots.size() - 1);
     try {
-      pool.intentLogs.replayUnlessEncrypted(part);
-      return hasChangedSince(part, last)
-          ? List.of(part.name() + " has changed since " + last.name())
+      pool.intentLogs.replayUnlessEncrypted(dataset);
+      return hasChangedSince(dataset, last)
+          ? List.of(dataset.name() + " has changed since " + last.name())
           : List.of();
     } catch (DatasetException e) {
       if (DatasetException.reasonOf(e) != DatasetException.FailureReason.FAILED) {
         throw e;
       }
-      return List.of(part.name() + " cannot be compared: " + e.getMessage());
+      return List.of(dataset.name() + " cannot be compared: " + e.getMessage());
     }
   }
 
@@ -128,16 +128,16 @@ final class ZfsCleanup {
    * snapshot and measures the send stream between the two, because the ZFS property {@code written}
    * also counts internal metadata updates.
    */
-  private boolean hasChangedSince(ZfsDatasetInfo part, SnapshotOrBookmark last) throws IOException {
-    String probe = part.name() + "@" + ZfsPool.PROBE_SNAPSHOT;
+  private boolean hasChangedSince(ZfsDatasetInfo dataset, SnapshotOrBookmark snapshot) throws IOException {
+    String probe = dataset.name() + "@" + ZfsPool.PROBE_SNAPSHOT;
     if (pool.exists(probe)) {
       zfs.destroy(SafeToDeleteProof.forIncompleteData(probe), "destroy", probe);
     }
-    if (pool.isOpenZfs() && pool.bytesWrittenSince(last.name(), part.name()) == 0) {
+    if (pool.isOpenZfs() && pool.bytesWrittenSince(snapshot.name(), dataset.name()) == 0) {
       return false;
     }
     zfs.run("snapshot", probe);
-    boolean differs = pool.changedBytesBetween(last.name(), probe) > 0;
+    boolean differs = pool.changedBytesBetween(snapshot.name(), probe) > 0;
     zfs.destroy(SafeToDeleteProof.forIncompleteData(probe), "destroy", probe);
     return differs;
   }

@@ -357,8 +357,8 @@ final class ZfsDriver implements DatasetDriver {
    * Sets {@code canmount=noauto}, so that a booting host does not mount the dataset before the Raft
    * log confirms which member holds the writable copy.
    */
-  private void disableAutomaticMount(List<ZfsDatasetInfo> parts) throws IOException {
-    for (ZfsDatasetInfo part : parts) {
+  private void disableAutomaticMount(List<ZfsDatasetInfo> datasets) throws IOException {
+    for (ZfsDatasetInfo part : datasets) {
       if (part.propertyValue("canmount").equals("on")) {
         zfs.run("set", "canmount=noauto", part.name());
       }

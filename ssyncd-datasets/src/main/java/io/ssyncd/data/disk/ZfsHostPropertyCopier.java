@@ -34,25 +34,25 @@ final class ZfsHostPropertyCopier {
    * that replaces it. Space reservations are moved instead of copied, so that the pool does not
    * reserve the space twice. The call can be repeated after a crash.
    */
-  void transferProperties(String from, String to) throws IOException {
+  void transferProperties(String oldDataset, String newDataset) throws IOException {
     for (String name :
         zfs.runReadOnly(
-            List.of("get", "-H", "-s", "local,received", "-o", "property", "all", from))) {
+            List.of("get", "-H", "-s", "local,received", "-o", "property", "all", oldDataset))) {
       if (!ZfsDatasetInfo.isReplicatedProperty(name)
           && !SKIPPED.contains(name)
           && !name.startsWith("ssyncd:")) {
         // Read each property with its own command, because the value of a user property can contain
         // tabs and newlines.
         String value =
-            String.join("\n", zfs.runReadOnly(List.of("get", "-Hpo", "value", name, from)));
+            String.join("\n", zfs.runReadOnly(List.of("get", "-Hpo", "value", name, oldDataset)));
         try {
-          transferProperty(name, value, from, to);
+          transferProperty(name, value, oldDataset, newDataset);
         } catch (DatasetException e) {
           log.warn(
               "Could not copy the ZFS property {} from {} to the dataset that replaces it. Set the"
                   + " property manually: {}",
               name,
-              from,
+              oldDataset,
               e.getMessage());
         }
       }

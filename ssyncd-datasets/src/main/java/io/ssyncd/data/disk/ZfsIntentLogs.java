@@ -38,9 +38,9 @@ final class ZfsIntentLogs {
   }
 
   /** Replays a dataset's intent log unless this process has already done so. */
-  void replayIfNotYetReplayed(ZfsDatasetInfo part) throws IOException {
-    if (!replayed.contains(part.guid())) {
-      replayUnlessEncrypted(part);
+  void replayIfNotYetReplayed(ZfsDatasetInfo dataset) throws IOException {
+    if (!replayed.contains(dataset.guid())) {
+      replayUnlessEncrypted(dataset);
     }
   }
 
@@ -52,9 +52,9 @@ final class ZfsIntentLogs {
    * computes user accounting. An encrypted replica normally has nothing to replay anyway. It has an
    * intent log only if an operator mounted it or ssyncd 1.0.0 took it offline.
    */
-  void replayUnlessEncrypted(ZfsDatasetInfo part) throws IOException {
-    if (!part.isEncrypted()) {
-      replay(part);
+  void replayUnlessEncrypted(ZfsDatasetInfo dataset) throws IOException {
+    if (!dataset.isEncrypted()) {
+      replay(dataset);
     }
   }
 
@@ -62,30 +62,30 @@ final class ZfsIntentLogs {
    * Replays an unmounted dataset's intent log by briefly mounting it read-only in a directory that
    * only root can read.
    */
-  void replay(ZfsDatasetInfo part) throws IOException {
-    if (!pool.isOpenZfs() || part.isMounted() || !part.propertyValue("type").equals("filesystem")) {
+  void replay(ZfsDatasetInfo dataset) throws IOException {
+    if (!pool.isOpenZfs() || dataset.isMounted() || !dataset.propertyValue("type").equals("filesystem")) {
       return;
     }
     Path point = Files.createDirectory(Files.createTempDirectory(PREFIX).resolve("mnt"));
     try {
       // Run "mount -i", which bypasses the mount.zfs program. Both mount.zfs and "zfs mount" refuse
       // any directory except the dataset's configured mount point.
-      mount.run("-cin", "-t", "zfs", "-o", "ro,nosuid,nodev", part.name(), point.toString());
+      mount.run("-cin", "-t", "zfs", "-o", "ro,nosuid,nodev", dataset.name(), point.toString());
     } catch (DatasetException e) {
       deleteTemporaryMountPoint(point);
       if (!String.valueOf(e.getMessage()).contains("already mounted")) {
         throw new DatasetException(
             DatasetException.FailureReason.FAILED,
-            "cannot replay the intent log of " + part.name() + ": " + e.getMessage());
+            "cannot replay the intent log of " + dataset.name() + ": " + e.getMessage());
       }
       log.debug(
           "{} is mounted in another namespace, so its intent log has already been replayed.",
-          part.name(),
+          dataset.name(),
           e);
       return;
     }
     unmount(point);
-    replayed.add(part.guid());
+    replayed.add(dataset.guid());
   }
 
   /**
@@ -101,14 +101,14 @@ final class ZfsIntentLogs {
     }
   }
 
-  private void unmount(Path point) throws IOException {
-    umount.run("-cin", point.toString());
+  private void unmount(Path mountPoint) throws IOException {
+    umount.run("-cin", mountPoint.toString());
     pool.invalidateCache();
-    deleteTemporaryMountPoint(point);
+    deleteTemporaryMountPoint(mountPoint);
   }
 
-  private static void deleteTemporaryMountPoint(Path point) throws IOException {
-    Files.delete(point);
-    Files.delete(point.getParent());
+  private static void deleteTemporaryMountPoint(Path mountPoint) throws IOException {
+    Files.delete(mountPoint);
+    Files.delete(mountPoint.getParent());
   }
 }

@@ -46,19 +46,19 @@ final class ZfsOffer implements SnapshotOffer {
   }
 
   @Override
-  public List<DatasetOrSubvolume> parts() {
-    return parts.stream().map(this::toOfferedPart).toList();
+  public List<DatasetOrSubvolume> datasetsOrSubvolumes() {
+    return parts.stream().map(this::toOfferedDataset).toList();
   }
 
-  private DatasetOrSubvolume toOfferedPart(ZfsDatasetInfo part) {
-    Map<String, String> properties = part.propertiesToSetOnReplica();
-    if (part.isEncrypted()) {
+  private DatasetOrSubvolume toOfferedDataset(ZfsDatasetInfo dataset) {
+    Map<String, String> properties = dataset.propertiesToSetOnReplica();
+    if (dataset.isEncrypted()) {
       properties.put(ENCRYPTED, "yes");
     }
     return new DatasetOrSubvolume(
-        part.path(),
-        part.snapshot(name).orElseThrow().guid(),
-        incrementalBaseCandidates(part).map(SnapshotOrBookmark::guid).toList(),
+        dataset.path(),
+        dataset.snapshot(name).orElseThrow().guid(),
+        incrementalBaseCandidates(dataset).map(SnapshotOrBookmark::guid).toList(),
         properties);
   }
 

@@ -125,7 +125,7 @@ final class ZfsPool {
 
   /** Returns the output of a read-only {@code zfs} command, from the cache if possible. */
   List<String> runQueryUsingCache(String... command) throws IOException {
-    return zfs.outputCache.get(List.of(command), zfs::runReadOnly);
+    return zfs.outputCache.getOrRun(List.of(command), zfs::runReadOnly);
   }
 
   /**
@@ -138,7 +138,7 @@ final class ZfsPool {
 
   /** Returns a dataset's GUID, or null if the dataset does not exist. */
   @Nullable String guid(String dataset) throws IOException {
-    return cachedQueryIfExists(List.of("get", "-Hp", "-o", "value", "guid", dataset)).stream()
+    return runCachedQueryIgnoringMissingDataset(List.of("get", "-Hp", "-o", "value", "guid", dataset)).stream()
         .findAny()
         .orElse(null);
   }
@@ -152,7 +152,7 @@ final class ZfsPool {
    * replicas and all backups of unreplicated data (preserved copies).
    */
   List<String> listReplicaAndPreservedCopyNames() throws IOException {
-    return cachedQueryIfExists(
+    return runCachedQueryIgnoringMissingDataset(
             List.of("list", "-H", "-o", "name", "-t", "filesystem", "-d", "1", copies))
         .stream()
         .filter(name -> !name.equals(copies))
@@ -206,10 +206,10 @@ final class ZfsPool {
    * Returns the approximate number of bytes by which two snapshots differ; 0 only if they are
    * identical.
    */
-  long changedBytesBetween(String older, String newer) throws IOException {
-    List<String> send = new ArrayList<>(List.of("send", "-i", older, newer));
+  long changedBytesBetween(String olderSnapshot, String newerSnapshot) throws IOException {
+    List<String> send = new ArrayList<>(List.of("send", "-i", olderSnapshot, newerSnapshot));
     if (isOpenZfs()) {
-      long written = bytesWrittenSince(older, newer);
+      long written = bytesWrittenSince(olderSnapshot, newerSnapshot);
       if (written == 0 || written > CERTAIN_CHANGE_BYTES) {
         return written;
       }
@@ -231,7 +231,7 @@ final class ZfsPool {
     if (isOpenZfs()) {
       get.addAll(2, List.of("-t", "all"));
     }
-    SortedMap<String, ZfsPropertyValues> all = parseProperties(cachedQueryIfExists(get));
+    SortedMap<String, ZfsPropertyValues> all = parseProperties(runCachedQueryIgnoringMissingDataset(get));
     List<String> datasets =
         all.keySet().stream().filter(name -> !name.contains("@") && !name.contains("#")).toList();
     if (datasets.isEmpty()) {
@@ -246,7 +246,7 @@ final class ZfsPool {
     List<String> describe = new ArrayList<>(List.of("get", "-Hp", String.join(",", wanted)));
     describe.addAll(datasets);
     List<ZfsDatasetInfo> parts = new ArrayList<>();
-    parseProperties(zfs.outputCache.get(describe, zfs::runReadOnly))
+    parseProperties(zfs.outputCache.getOrRun(describe, zfs::runReadOnly))
         .forEach(
             (name, its) ->
                 parts.add(
@@ -311,11 +311,11 @@ final class ZfsPool {
    * Returns a command's cached output, or an empty list if the dataset in its last argument does
    * not exist.
    */
-  private List<String> cachedQueryIfExists(List<String> command) throws IOException {
-    return zfs.outputCache.get(command, this::queryIfExists);
+  private List<String> runCachedQueryIgnoringMissingDataset(List<String> command) throws IOException {
+    return zfs.outputCache.getOrRun(command, this::runQueryIgnoringMissingDataset);
   }
 
-  private List<String> queryIfExists(List<String> command) throws IOException {
+  private List<String> runQueryIgnoringMissingDataset(List<String> command) throws IOException {
     try {
       return zfs.runReadOnly(command);
     } catch (DatasetException e) {

@@ -162,7 +162,7 @@ final class ZfsPreservedCopies {
       return all;
     }
     if (files.isPresent()) {
-      deleteTree(pool.mounts.toPathAccessibleToThisProcess(files.get()));
+      deleteRecursively(pool.mounts.toPathAccessibleToThisProcess(files.get()));
     }
     for (String snapshot : snapshots) {
       zfs.destroy(proof, "destroy", snapshot);
@@ -198,16 +198,16 @@ final class ZfsPreservedCopies {
    * Deletes a directory recursively without following symbolic links. Entries are streamed, because
    * there can be millions.
    */
-  private static void deleteTree(Path top) throws IOException {
-    if (Files.isDirectory(top, NOFOLLOW_LINKS)) {
-      try (DirectoryStream<Path> entries = Files.newDirectoryStream(top)) {
+  private static void deleteRecursively(Path path) throws IOException {
+    if (Files.isDirectory(path, NOFOLLOW_LINKS)) {
+      try (DirectoryStream<Path> entries = Files.newDirectoryStream(path)) {
         for (Path entry : entries) {
-          deleteTree(entry);
+          deleteRecursively(entry);
         }
       } catch (DirectoryIteratorException e) {
         throw e.getCause();
       }
     }
-    Files.delete(top);
+    Files.delete(path);
   }
 }

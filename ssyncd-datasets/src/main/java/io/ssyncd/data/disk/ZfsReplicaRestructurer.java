@@ -236,7 +236,7 @@ final class ZfsReplicaRestructurer {
     }
   }
 
-  private static String parentDatasetName(ZfsDatasetInfo part) {
-    return part.name().substring(0, part.name().lastIndexOf('/'));
+  private static String parentDatasetName(ZfsDatasetInfo dataset) {
+    return dataset.name().substring(0, dataset.name().lastIndexOf('/'));
   }
 }

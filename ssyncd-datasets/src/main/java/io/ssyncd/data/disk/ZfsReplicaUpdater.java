@@ -87,7 +87,7 @@ final class ZfsReplicaUpdater {
     this.deletion = new ZfsCleanup(pool);
     this.name = name;
     this.from = from;
-    this.offered = from.parts();
+    this.offered = from.datasetsOrSubvolumes();
     this.epoch = epoch;
   }
 
@@ -235,7 +235,7 @@ final class ZfsReplicaUpdater {
       }
     }
     if (!inPlace) {
-      transferHostProperties(
+      copyHostSpecificProperties(
           replicaTree.isEmpty() ? layout.listDatasetsOfNewestFormerReplica() : replicaTree,
           targetPaths);
       layout.renameReceivedDatasetsToFinalPaths(name, targetPaths, epoch);
@@ -263,7 +263,7 @@ final class ZfsReplicaUpdater {
    *
    * @param targetPaths maps each dataset's current name to its path in the replica
    */
-  private void transferHostProperties(
+  private void copyHostSpecificProperties(
       List<ZfsDatasetInfo> previousReplicaDatasets, Map<String, String> targetPaths)
       throws IOException {
     for (ZfsDatasetInfo part : previousReplicaDatasets) {
@@ -388,20 +388,20 @@ final class ZfsReplicaUpdater {
    * Applies the replicated properties. Sets {@code canmount} first, so that setting a mount point
    * does not mount the dataset.
    */
-  private void setProperties(ZfsDatasetInfo part, Map<String, String> wanted) throws IOException {
-    String canMount = "off".equals(wanted.get("canmount")) ? "off" : "noauto";
-    if (!part.propertyValue("canmount").equals(canMount)) {
-      zfs.run("set", "canmount=" + canMount, part.name());
+  private void setProperties(ZfsDatasetInfo dataset, Map<String, String> desiredProperties) throws IOException {
+    String canMount = "off".equals(desiredProperties.get("canmount")) ? "off" : "noauto";
+    if (!dataset.propertyValue("canmount").equals(canMount)) {
+      zfs.run("set", "canmount=" + canMount, dataset.name());
     }
-    Map<String, String> present = part.propertiesToSetOnReplica();
-    for (String property : part.values().keySet()) {
-      String value = wanted.get(property);
+    Map<String, String> present = dataset.propertiesToSetOnReplica();
+    for (String property : dataset.values().keySet()) {
+      String value = desiredProperties.get(property);
       if (ZfsDatasetInfo.isReplicatedProperty(property)
           && !Objects.equals(value, present.get(property))) {
         zfs.run(
             value == null
-                ? List.of("inherit", property, part.name())
-                : List.of("set", property + "=" + value, part.name()));
+                ? List.of("inherit", property, dataset.name())
+                : List.of("set", property + "=" + value, dataset.name()));
       }
     }
   }

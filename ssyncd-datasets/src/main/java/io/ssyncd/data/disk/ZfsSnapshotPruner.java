@@ -98,7 +98,7 @@ final class ZfsSnapshotPruner {
           && deleted.stream()
               .flatMap(part -> part.snapshots().stream())
               .noneMatch(each -> origins.contains(each.name()))) {
-        destroyRemovedChild(deleted);
+        destroyOrPreserveRemovedChildDataset(deleted);
       }
     }
   }
@@ -130,17 +130,17 @@ final class ZfsSnapshotPruner {
    * Destroys the local replica of a child dataset that was deleted on the leader. If the replica
    * has unreplicated data, it is kept as a preserved copy instead.
    */
-  private void destroyRemovedChild(List<ZfsDatasetInfo> parts) throws IOException {
-    String top = parts.get(0).name();
+  private void destroyOrPreserveRemovedChildDataset(List<ZfsDatasetInfo> childAndDescendants) throws IOException {
+    String top = childAndDescendants.get(0).name();
     GenerationName last =
         Collections.max(
-            collectGenerationNames(parts), Comparator.comparingLong(GenerationName::number));
+            collectGenerationNames(childAndDescendants), Comparator.comparingLong(GenerationName::number));
     SafeToDeleteProof proof =
         proveChildOnlySnapshotIsSafeToDelete(last)
             .invalidatedBy(
-                collectGenerationNames(parts).stream().anyMatch(each -> each.epoch() == 0),
+                collectGenerationNames(childAndDescendants).stream().anyMatch(each -> each.epoch() == 0),
                 "it has a snapshot that ssyncd never registered for replication");
-    for (ZfsDatasetInfo part : parts) {
+    for (ZfsDatasetInfo part : childAndDescendants) {
       proof = proof.invalidatedBy(new ZfsCleanup(pool).findUnsnapshottedChanges(part));
     }
     if (proof.isValid()) {
@@ -154,8 +154,8 @@ final class ZfsSnapshotPruner {
   /**
    * Returns whether every dataset has at least one ssyncd snapshot and no snapshots of other tools.
    */
-  static boolean hasOnlyManagedSnapshots(List<ZfsDatasetInfo> parts) {
-    return parts.stream()
+  static boolean hasOnlyManagedSnapshots(List<ZfsDatasetInfo> datasets) {
+    return datasets.stream()
         .allMatch(
             part ->
                 !part.managedSnapshots().isEmpty()

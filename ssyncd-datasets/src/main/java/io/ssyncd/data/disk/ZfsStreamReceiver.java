@@ -149,9 +149,9 @@ final class ZfsStreamReceiver {
   }
 
   /** Returns the names of a dataset's snapshots, oldest first, from a fresh listing. */
-  private List<String> listSnapshotNames(ZfsDatasetInfo part) throws IOException {
+  private List<String> listSnapshotNames(ZfsDatasetInfo dataset) throws IOException {
     return pool.zfs.runReadOnly(
-        List.of("list", "-H", "-o", "name", "-t", "snapshot", "-d", "1", part.name()));
+        List.of("list", "-H", "-o", "name", "-t", "snapshot", "-d", "1", dataset.name()));
   }
 
   private List<String> buildReceiveArguments(String dataset) throws IOException {

@@ -68,11 +68,11 @@ final class DatasetConnection {
     return tcpSocket;
   }
 
-  boolean isIdleFor(Duration time) {
-    return System.nanoTime() - lastActivityNanos > time.toNanos();
+  boolean isIdleFor(Duration duration) {
+    return System.nanoTime() - lastActivityNanos > duration.toNanos();
   }
 
-  void sendRequest(byte[] request, Duration readTimeout, ChunkConsumer to) throws IOException {
+  void sendRequest(byte[] request, Duration readTimeout, ChunkConsumer responseConsumer) throws IOException {
     tcpSocket.setSoTimeout((int) readTimeout.toMillis());
     writeChunk(request, 0, request.length);
     byte[] bytes = new byte[MAX_CHUNK_BYTES];
@@ -87,7 +87,7 @@ final class DatasetConnection {
             member + ": " + in.readUTF());
       }
       in.readFully(bytes, 0, requireValidLength(length));
-      to.accept(bytes, length);
+      responseConsumer.accept(bytes, length);
       all += length;
     }
     if (in.readLong() != all) {

@@ -138,8 +138,8 @@ class DatasetCatalogueTest {
         STARTED
             .withNewestGeneration(generationAt(2))
             .withUpdatedReplicaState("b", generationAt(1), generationAt(2), 5);
-    byte[] first = DatasetCatalogueTable.encodeEntry("www", null, STARTED);
-    byte[] second = DatasetCatalogueTable.encodeEntry("www", STARTED, next);
+    byte[] first = DatasetCatalogueTable.encodeLogEntry("www", null, STARTED);
+    byte[] second = DatasetCatalogueTable.encodeLogEntry("www", STARTED, next);
 
     assertThat(table.apply(first, 7)).isEqualTo(Outcome.APPLIED);
     assertThat(table.apply(first, 7)).isEqualTo(Outcome.DUPLICATE);

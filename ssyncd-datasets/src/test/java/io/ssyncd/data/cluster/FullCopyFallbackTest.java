@@ -17,7 +17,7 @@ class FullCopyFallbackTest {
   private static final SnapshotOffer OFFER =
       new SnapshotOffer() {
         @Override
-        public List<DatasetOrSubvolume> parts() {
+        public List<DatasetOrSubvolume> datasetsOrSubvolumes() {
           return List.of(new DatasetOrSubvolume("", "new", List.of("old"), Map.of()));
         }
 
@@ -29,7 +29,7 @@ class FullCopyFallbackTest {
   private final List<String> attempts = new ArrayList<>();
 
   private void recordAttempt(SnapshotOffer offer) {
-    attempts.add(offer.parts().get(0).canUpdateIncrementallyFrom("old") ? "incremental" : "full");
+    attempts.add(offer.datasetsOrSubvolumes().get(0).canUpdateIncrementallyFrom("old") ? "incremental" : "full");
   }
 
   private void pullWithFailure(int times, IOException failure) {

@@ -36,7 +36,7 @@ class LocalDatasetTest {
   private static final SnapshotOffer OFFER =
       new SnapshotOffer() {
         @Override
-        public List<DatasetOrSubvolume> parts() {
+        public List<DatasetOrSubvolume> datasetsOrSubvolumes() {
           return List.of(new DatasetOrSubvolume("", "new", List.of("old"), Map.of()));
         }
 
@@ -59,7 +59,7 @@ class LocalDatasetTest {
                 getClass().getClassLoader(),
                 new Class<?>[] {DatasetDriver.class},
                 (proxy, method, arguments) -> {
-                  bases.add(((SnapshotOffer) arguments[1]).parts().get(0).incrementalBaseIds());
+                  bases.add(((SnapshotOffer) arguments[1]).datasetsOrSubvolumes().get(0).incrementalBaseIds());
                   throw failure;
                 });
     LocalDataset local = new LocalDataset("www", disk, CONFIG);
@@ -67,7 +67,7 @@ class LocalDatasetTest {
         new DatasetCatalogue(7, "a", "id", "", List.of(NEWEST), new TreeMap<>());
 
     for (int i = 0; i <= FullCopyFallback.MAX_FAILURES; i++) {
-      assertThatThrownBy(() -> local.pull(new OfferedGeneration(NEWEST, OFFER), catalogue))
+      assertThatThrownBy(() -> local.pullAndVerifySnapshot(new OfferedGeneration(NEWEST, OFFER), catalogue))
           .isSameAs(failure);
     }
 

@@ -40,7 +40,7 @@ class ReplicaAgeCheckTest {
   }
 
   private void completeTransfer() {
-    catalogue = catalogue.withUpdatedReplicaState("b", catalogue.newest(), null, 0);
+    catalogue = catalogue.withUpdatedReplicaState("b", catalogue.newestGeneration(), null, 0);
   }
 
   @Test

@@ -31,7 +31,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void keepsNestedSubvolumesUntilOperatorDropsThem() throws IOException {
+  void keepsNestedSubvolumesUntilOperatorDeletesThem() throws IOException {
     a.host.run("btrfs", "subvolume", "create", a.file("nested").toString()).assertSuccess();
     a.write("nested/text", "in no snapshot");
     assertThat(a.driver.diskStatus().unreplicatedPaths())
@@ -78,7 +78,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void stepDownKeepsDataWrittenLaterByUndetectedProcess() throws IOException {
+  void keepsDataWrittenThroughOpenFileAfterLeaderStepsDown() throws IOException {
     try (OutputStream writer = Files.newOutputStream(a.file("text"))) {
       a.host
           .run(
@@ -170,7 +170,7 @@ class BtrfsDriverTest extends DriverContract {
    * simulates a writer that the search cannot find.
    */
   @Test
-  void keepsSubvolumeReadOnlyWhenUndetectedProcessWroteToIt() throws IOException {
+  void stepDownSavesLateWritesInReadOnlyCopy() throws IOException {
     a.beforeCommand =
         command -> {
           if (command.get(0).equals("property")) {
@@ -188,7 +188,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void loopDeviceKeepsDatasetInUse() throws IOException {
+  void refusesToTakeDatasetOfflineWhileLoopDeviceUsesIt() throws IOException {
     a.sh("truncate -s 8M $1/image; mkfs.ext4 -q $1/image; mount --mkdir -o loop $1/image loop");
     try {
       assertThatThrownBy(() -> a.driver.takeOffline(EPOCH)).hasMessageContaining("the loop device");
@@ -285,7 +285,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverCopiesExistingDirectoryIntoAnotherSubvolume() throws IOException {
+  void failoverBacksUpDirectoryAtDatasetPathAcrossSubvolumes() throws IOException {
     b.sh("btrfs subvolume create own$1; mkdir -p $1/deep; echo default > $1/deep/index.html");
     Path copies = Path.of(b.set.liveLocation()).resolveSibling("own" + b.set.name());
     b.useCopies(copies);
@@ -318,7 +318,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void reportsAnImmutableDirectoryAtTheLivePath() throws IOException {
+  void immutableDirectoryAtDatasetPathBlocksFailover() throws IOException {
     assertThat(b.driver.diskStatus().promotionBlockers()).isEmpty();
     b.sh("mkdir $1; chattr +i $1");
     assertThat(b.driver.diskStatus().promotionBlockers())

@@ -75,7 +75,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void replicatesIncrementallyAndMakesReplicaLive() throws IOException {
+  void replicatesIncrementallyAndFailsOverToReplica() throws IOException {
     assertThat(b.pulledBytes).hasValueGreaterThan(LARGE);
     a.write("text", "two");
     DatasetSnapshot second = a.snapshot(2);

@@ -239,8 +239,8 @@ final class TestDisk {
         generation(number),
         new SnapshotOffer() {
           @Override
-          public List<DatasetOrSubvolume> parts() {
-            return offer.parts();
+          public List<DatasetOrSubvolume> datasetsOrSubvolumes() {
+            return offer.datasetsOrSubvolumes();
           }
 
           @Override

@@ -65,7 +65,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void replicatesRenamedDeletedAndRecreatedChildrenDespiteCrashes() throws IOException {
+  void replicatesChildDatasetRenamesAndDeletionsDespiteCrashes() throws IOException {
     DatasetSnapshot second = createAndReplicateChildren("p", "p/deep one", "q");
     String live = a.set.liveLocation();
     a.driver.takeOffline(EPOCH);
@@ -221,7 +221,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void fullTransferKeepsZfsPropertiesAndLimitsNumberOfOldReplicas() throws IOException {
+  void fullCopyKeepsZfsPropertiesAndLimitsRetainedOldReplicas() throws IOException {
     b.zfs("set", "my:backup=two words", replicaNameOnB());
     for (int number = 2; number <= 3; number++) {
       a.snapshot(number);
@@ -379,10 +379,10 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverKeepsManualWritesToNewChildDatasetOfUnfinishedTransfer() throws IOException {
+  void failoverKeepsManualWritesToChildDatasetStillBeingReceived() throws IOException {
     a.zfs("create", a.set.liveLocation() + "/new");
     a.snapshot(2);
-    String id = a.driver.offerSnapshotForTransfer(generation(2)).parts().get(1).id();
+    String id = a.driver.offerSnapshotForTransfer(generation(2)).datasetsOrSubvolumes().get(1).id();
     assertThatThrownBy(() -> b.pull(a, 2, request -> request.path().isEmpty()))
         .hasMessageContaining("broke");
     writeByHand(b.set.name() + ".incoming/" + id);

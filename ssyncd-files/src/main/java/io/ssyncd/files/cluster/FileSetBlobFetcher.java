@@ -45,7 +45,7 @@ final class FileSetBlobFetcher {
     if (!contents.blobs().has(manifest)) {
       fetchBlobs(set, manifest, List.of(manifest), preferredMember, progress -> {});
     }
-    return contents.load(manifest);
+    return contents.loadManifest(manifest);
   }
 
   /**

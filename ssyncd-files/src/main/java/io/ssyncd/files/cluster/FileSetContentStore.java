@@ -20,7 +20,7 @@ import java.util.function.Predicate;
 
 /**
  * Stores manifests (file lists) and blobs (file contents) on this host's disk. A blob is kept while
- * a version in the history refers to it. {@link #pin} protects the blobs of further manifests.
+ * a version in the history refers to it. {@link #pinManifest} protects the blobs of further manifests.
  * Thread-safe; methods block.
  */
 final class FileSetContentStore {
@@ -67,34 +67,34 @@ final class FileSetContentStore {
   }
 
   /** Loads a manifest from the cache or the local disk. */
-  LoadedManifest load(Hash manifest) throws IOException {
+  LoadedManifest loadManifest(Hash manifestHash) throws IOException {
     synchronized (loaded) {
-      LoadedManifest known = loaded.get(manifest);
+      LoadedManifest known = loaded.get(manifestHash);
       if (known != null) {
         return known;
       }
     }
-    long size = blobs.size(manifest);
+    long size = blobs.size(manifestHash);
     if (size < 0 || size > ManifestCodec.MAX_BYTES) {
-      throw new IOException("the file list " + manifest + " is not stored on this member");
+      throw new IOException("the file list " + manifestHash + " is not stored on this member");
     }
-    Manifest read = ManifestCodec.decode(blobs.read(manifest, 0, (int) size));
-    return cacheManifest(manifest, read);
+    Manifest read = ManifestCodec.decode(blobs.read(manifestHash, 0, (int) size));
+    return cacheManifest(manifestHash, read);
   }
 
   /** Returns whether the manifest and all of its file contents are stored on this host. */
-  boolean hasManifestAndAllItsBlobs(Hash manifest) throws IOException {
-    return blobs.has(manifest) && blobs.findMissing(load(manifest).contentHashes()).isEmpty();
+  boolean hasManifestAndAllItsBlobs(Hash manifestHash) throws IOException {
+    return blobs.has(manifestHash) && blobs.findMissing(loadManifest(manifestHash).contentHashes()).isEmpty();
   }
 
-  private LoadedManifest cacheManifest(Hash manifest, Manifest decodedManifest) {
+  private LoadedManifest cacheManifest(Hash manifestHash, Manifest decodedManifest) {
     LoadedManifest named =
         new LoadedManifest(
             decodedManifest,
             ManifestCodec.digestIgnoringTimes(decodedManifest),
             decodedManifest.contentHashes());
     synchronized (loaded) {
-      loaded.put(manifest, named);
+      loaded.put(manifestHash, named);
     }
     return named;
   }
@@ -107,8 +107,8 @@ final class FileSetContentStore {
    * @param storeContents stores the file contents and returns their manifest
    * @return the manifest's hash
    */
-  <E extends Exception> Hash storeAndPin(
-      String set, String pinPurpose, BlobStoringOperation<Manifest, E> storeContents)
+  <E extends Exception> Hash storeAndPinManifest(
+      String fileSetName, String pinPurpose, BlobStoringOperation<Manifest, E> storeContents)
       throws IOException, E {
     return this.<Hash, E>runWithGarbageCollectionSuspended(
         () -> {
@@ -119,7 +119,7 @@ final class FileSetContentStore {
             blobs.put(hash, new ByteArrayInputStream(bytes));
           }
           LoadedManifest unused = cacheManifest(hash, manifest);
-          pin(set, pinPurpose, hash);
+          pinManifest(fileSetName, pinPurpose, hash);
           return hash;
         });
   }
@@ -129,16 +129,16 @@ final class FileSetContentStore {
    * set has at most one pinned manifest for each {@code pinPurpose}, such as its last scan. The new
    * manifest replaces the previous one.
    */
-  void pin(String set, String pinPurpose, Hash manifest) {
-    pins.put(set + '/' + pinPurpose, manifest);
+  void pinManifest(String fileSetName, String pinPurpose, Hash manifestHash) {
+    pins.put(fileSetName + '/' + pinPurpose, manifestHash);
   }
 
   /**
    * Stops protecting the manifest that the file set had pinned for the purpose {@code pinPurpose},
    * so that the manifest may be garbage-collected.
    */
-  void unpin(String set, String pinPurpose) {
-    pins.remove(set + '/' + pinPurpose);
+  void unpinManifest(String fileSetName, String pinPurpose) {
+    pins.remove(fileSetName + '/' + pinPurpose);
   }
 
   /** Runs an operation while garbage collection of blobs is suspended. */
@@ -164,7 +164,7 @@ final class FileSetContentStore {
                 .anyMatch(
                     pin -> pin.getKey().startsWith(set + '/') && pin.getValue().equals(manifest));
     return belongsToSet
-        && (hashes.equals(List.of(manifest)) || load(manifest).contentHashes.containsAll(hashes));
+        && (hashes.equals(List.of(manifest)) || loadManifest(manifest).contentHashes.containsAll(hashes));
   }
 
   /**
@@ -205,7 +205,7 @@ final class FileSetContentStore {
       named.addAll(pins.values());
       for (Hash manifest : Set.copyOf(named)) {
         if (blobs.has(manifest)) {
-          named.addAll(load(manifest).contentHashes);
+          named.addAll(loadManifest(manifest).contentHashes);
         }
       }
       named.addAll(manifestHashesOfMatchingVersions(each -> true));

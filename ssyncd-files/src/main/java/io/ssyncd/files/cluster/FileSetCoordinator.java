@@ -81,7 +81,7 @@ final class FileSetCoordinator {
    * Schedules an immediate check of whether a rollout can advance. May be called from any thread.
    */
   void scheduleRolloutCheck() {
-    executeOnLoop(this::advanceRollout);
+    executeOnLoop(this::advanceAllRolloutsIfLeader);
   }
 
   private void runPeriodicWorkAndReschedule() {
@@ -134,15 +134,15 @@ final class FileSetCoordinator {
       sets.peerStates().restartUnresponsiveMemberTimeout();
     }
     lastRunNanos = now;
-    sets.peerStates().publishDigestAndPollPeers(leads && isRolloutInProgress());
-    advanceRollout();
+    sets.peerStates().broadcastStateDigestAndPollPeers(leads && isRolloutInProgress());
+    advanceAllRolloutsIfLeader();
     if (now - lastGcCheckNanos > GC_CHECK_INTERVAL.toNanos()) {
       lastGcCheckNanos = now;
       collectGarbageIfDue();
     }
   }
 
-  private void advanceRollout() {
+  private void advanceAllRolloutsIfLeader() {
     if (context.link().leads()) {
       context.table().historiesByFileSet().forEach(this::advanceRollout);
     }

@@ -28,8 +28,8 @@ final class FileSetCounters {
     return "refused_" + reason.name().toLowerCase(Locale.ROOT);
   }
 
-  synchronized void add(String name, long delta) {
-    counts.merge(name, delta, Long::sum);
+  synchronized void add(String counterName, long delta) {
+    counts.merge(counterName, delta, Long::sum);
   }
 
   void countRefusal(RefusedException.RefusalReason reason) {

@@ -70,7 +70,7 @@ abstract class FileSetOperatorCommands implements FileSets {
   private FileSetStatus status(FileSetWorker worker) {
     FileSet set = worker.tree().fileSetConfig();
     FileSetVersionHistory versions = context().table().historyOf(set.name());
-    long current = versions.currentNumber();
+    long current = versions.currentVersionNumber();
     List<FileSetStatus.MemberCopyStatus> members =
         FileSetPeerStates.membersHoldingSet(context().link(), set).stream()
             .map(

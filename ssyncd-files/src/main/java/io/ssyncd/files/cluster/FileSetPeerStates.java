@@ -71,7 +71,7 @@ final class FileSetPeerStates {
    * @param pollEvenIfUnchanged whether to query every reachable load balancer, even if its digest
    *     is unchanged
    */
-  void publishDigestAndPollPeers(boolean pollEvenIfUnchanged) {
+  void broadcastStateDigestAndPollPeers(boolean pollEvenIfUnchanged) {
     link.publish(
         Bytes.of(Hash.of(FileSetMemberState.encode(localStates.get())).bytes().toArray(), 0, 8));
     Map<String, Bytes> notices = link.notices();
@@ -98,7 +98,7 @@ final class FileSetPeerStates {
    * digest is unchanged.
    */
   void pollAll() {
-    publishDigestAndPollPeers(/* pollEvenIfUnchanged= */ true);
+    broadcastStateDigestAndPollPeers(/* pollEvenIfUnchanged= */ true);
   }
 
   private void requestStates(String member, Bytes stateDigest) {

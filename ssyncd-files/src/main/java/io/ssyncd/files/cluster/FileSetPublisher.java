@@ -131,21 +131,21 @@ final class FileSetPublisher {
               ? null
               : context.blobFetcher().fetchManifest(name, current.manifest(), current.author());
       Manifest before = currentManifest == null ? Manifest.EMPTY : currentManifest.manifest();
-      Hash manifest = contents.storeAndPin(name, "published", () -> collector.collect(before));
+      Hash manifest = contents.storeAndPinManifest(name, "published", () -> collector.collect(before));
       if (current != null
           && currentManifest != null
           && !options.dryRun()
           && currentManifest
               .digestIgnoringTimes()
-              .equals(contents.load(manifest).digestIgnoringTimes())
+              .equals(contents.loadManifest(manifest).digestIgnoringTimes())
           && (source == ProposalSource.LIVE_DIRECTORY
               || currentManifest
                   .digestIgnoringTimes()
                   .equals(ManifestCodec.digestIgnoringTimes(tree.readManifestOfLiveDirectory())))) {
         done.complete(current);
       } else {
-        ownVersions.recordProposal(history.newestNumber(), manifest, source);
-        proposals.add(history.newestNumber(), manifest, source);
+        ownVersions.recordProposal(history.newestVersionNumber(), manifest, source);
+        proposals.add(history.newestVersionNumber(), manifest, source);
         propose(history, manifest, options, retry, done);
       }
     } catch (RefusedException e) {
@@ -197,8 +197,8 @@ final class FileSetPublisher {
                 return named;
               });
       ownVersions.recordProposal(
-          history.newestNumber(), restoredVersion.manifest(), ProposalSource.IMPORTED);
-      proposals.add(history.newestNumber(), restoredVersion.manifest(), ProposalSource.IMPORTED);
+          history.newestVersionNumber(), restoredVersion.manifest(), ProposalSource.IMPORTED);
+      proposals.add(history.newestVersionNumber(), restoredVersion.manifest(), ProposalSource.IMPORTED);
       propose(
           history,
           restoredVersion.manifest(),
@@ -220,7 +220,7 @@ final class FileSetPublisher {
   private static @Nullable FileSetVersion previousSuccessfulVersion(FileSetVersionHistory history) {
     FileSetVersion before = null;
     for (FileSetVersion each : history.all()) {
-      if (each.state() == State.PROVEN && each.number() < history.currentNumber()) {
+      if (each.state() == State.PROVEN && each.number() < history.currentVersionNumber()) {
         before = each;
       }
     }
@@ -248,11 +248,11 @@ final class FileSetPublisher {
     if (!why.isEmpty()) {
       throw new RefusedException(RefusalReason.CONFLICT, why);
     }
-    if (history.currentNumber() != 0 && !hasAppliedCurrentVersion(history)) {
+    if (history.currentVersionNumber() != 0 && !hasAppliedCurrentVersion(history)) {
       throw new RefusedException(
           RefusalReason.CONFLICT,
           "this member has not applied the current version ("
-              + history.currentNumber()
+              + history.currentVersionNumber()
               + ") yet, so it cannot publish");
     }
     return history;
@@ -271,8 +271,8 @@ final class FileSetPublisher {
    */
   private boolean hasAppliedCurrentVersion(FileSetVersionHistory history) {
     FileSetVersion live = history.find(tree.liveVersion());
-    return history.currentNumber() == tree.liveVersion()
-        || live != null && live.state() == State.BACK && live.base() == history.currentNumber();
+    return history.currentVersionNumber() == tree.liveVersion()
+        || live != null && live.state() == State.BACK && live.base() == history.currentVersionNumber();
   }
 
   /**
@@ -306,7 +306,7 @@ final class FileSetPublisher {
     FileSetLogEntry.StageVersion step =
         new FileSetLogEntry.StageVersion(
             name,
-            history.newestNumber(),
+            history.newestVersionNumber(),
             manifest,
             context.self(),
             options.note(),
@@ -324,7 +324,7 @@ final class FileSetPublisher {
   }
 
   private void onProposalCompleted(
-      FileSetLogEntry.StageVersion step,
+      FileSetLogEntry.StageVersion proposedEntry,
       @Nullable Committed committed,
       @Nullable Throwable error,
       long proposedAtNanos,
@@ -332,7 +332,7 @@ final class FileSetPublisher {
       CompletableFuture<FileSetVersion> done) {
     proposalsInFlight--;
     FileSetVersion next =
-        context.table().historyOf(name).firstVersionAfter(step.precedingVersion());
+        context.table().historyOf(name).firstVersionAfter(proposedEntry.precedingVersion());
     if (committed == null) {
       done.completeExceptionally(FileSetContext.unwrapCause(error));
     } else if (next == null) {
@@ -362,7 +362,7 @@ final class FileSetPublisher {
         .forEach(
             (done, pending) ->
                 completeRequestIfRolloutEnded(history.find(pending.number()), pending, done));
-    if (history.inProgress() == null && history.currentNumber() == tree.liveVersion()) {
+    if (history.inProgress() == null && history.currentVersionNumber() == tree.liveVersion()) {
       List<DeferredRequest> ready = List.copyOf(deferred);
       deferred.clear();
       ready.forEach(next -> resumeDeferredRequest(next, history.find(next.awaitedVersion())));
@@ -370,7 +370,7 @@ final class FileSetPublisher {
     if (isIdle()) {
       // Allow garbage collection of the files stored for the last publish request. Those files are
       // now either part of a version or no longer needed.
-      context.contents().unpin(name, "published");
+      context.contents().unpinManifest(name, "published");
     }
   }
 
@@ -379,7 +379,7 @@ final class FileSetPublisher {
    * rollback may have removed the edits to be published.
    */
   private void resumeDeferredRequest(
-      DeferredRequest next, @Nullable FileSetVersion precedingVersion) {
+      DeferredRequest request, @Nullable FileSetVersion precedingVersion) {
     if (precedingVersion != null && precedingVersion.state() == State.BACK) {
       failWithRefusal(
           new RefusedException(
@@ -389,9 +389,9 @@ final class FileSetPublisher {
                   + " was rolled back, and local edits made on top of that version were saved as"
                   + " conflict copies. Cause of the rollback: "
                   + precedingVersion.why()),
-          next.done());
+          request.done());
     } else {
-      next.retry().run();
+      request.retry().run();
     }
   }
 

@@ -115,7 +115,7 @@ final class FileSetRolloutPlanner {
    * service never loads a version that failed on another member.
    */
   private @Nullable FileSetLogEntry advanceRollingReload(
-      FileSetVersion live, List<ClusterLink.Member> awaitedMembers, long nowNanos) {
+      FileSetVersion version, List<ClusterLink.Member> awaitedMembers, long nowNanos) {
     List<ClusterLink.Member> reloadOrder =
         awaitedMembers.stream()
             .sorted(
@@ -127,10 +127,10 @@ final class FileSetRolloutPlanner {
       FileSetMemberState state = states.apply(member, set);
       FileSetStepProgress progress =
           state == null ? FileSetStepProgress.NONE : state.reloadProgress();
-      if (progress.hasVersionAndState(live.number(), FileSetStepProgress.State.REFUSED)) {
-        return createStateChangeEntry(live, State.BACK, member.name() + ": " + progress.reason());
+      if (progress.hasVersionAndState(version.number(), FileSetStepProgress.State.REFUSED)) {
+        return createStateChangeEntry(version, State.BACK, member.name() + ": " + progress.reason());
       }
-      if (state == null || state.liveVersion() != live.number()) {
+      if (state == null || state.liveVersion() != version.number()) {
         // This member is next to reload, but has not installed the new version yet. Skip the member
         // if it has refused the version or the timeout has expired; otherwise wait for it. A
         // refusal does not stop the rollout here, because other members have already begun to
@@ -138,34 +138,34 @@ final class FileSetRolloutPlanner {
         if (state != null
                 && state
                     .preparationProgress()
-                    .hasVersionAndState(live.number(), FileSetStepProgress.State.REFUSED)
+                    .hasVersionAndState(version.number(), FileSetStepProgress.State.REFUSED)
             || hasElapsed(sinceNanos, nowNanos, timings.prepareTimeout())) {
           continue;
         }
         return null;
       }
-      if (progress.hasVersionAndState(live.number(), FileSetStepProgress.State.READY)) {
+      if (progress.hasVersionAndState(version.number(), FileSetStepProgress.State.READY)) {
         done++;
         continue;
       }
       Long since = reloadsSince.putIfAbsent(member.name(), nowNanos);
       if (since != null && hasElapsed(since, nowNanos, timings.reloadTimeout())) {
         return createStateChangeEntry(
-            live,
+            version,
             State.BACK,
             member.name()
                 + " did not reload its service within "
                 + timings.reloadTimeout().toSeconds()
                 + " s");
       }
-      reload.accept(member, live.number());
+      reload.accept(member, version.number());
       return null;
     }
-    return done > 0 ? createStateChangeEntry(live, State.PROVEN, "") : null;
+    return done > 0 ? createStateChangeEntry(version, State.PROVEN, "") : null;
   }
 
-  private FileSetLogEntry createStateChangeEntry(FileSetVersion version, State to, String why) {
-    return new FileSetLogEntry.ChangeState(set, version.number(), to, why);
+  private FileSetLogEntry createStateChangeEntry(FileSetVersion version, State newState, String reason) {
+    return new FileSetLogEntry.ChangeState(set, version.number(), newState, reason);
   }
 
   private static boolean hasElapsed(long since, long now, Duration timeout) {

@@ -123,12 +123,12 @@ final class FileSetStateFile {
     return all;
   }
 
-  void saveProposals(List<OwnVersionTracker.Proposal> all) throws IOException {
-    if (!all.equals(proposals())) {
+  void saveProposals(List<OwnVersionTracker.Proposal> newProposals) throws IOException {
+    if (!newProposals.equals(proposals())) {
       Properties next = copyProperties();
       next.setProperty(
           PROPOSALS,
-          all.stream()
+          newProposals.stream()
               .map(
                   each ->
                       each.precedingVersion()
@@ -162,15 +162,15 @@ final class FileSetStateFile {
     write(next);
   }
 
-  private long readLong(String name) {
+  private long readLong(String propertyName) {
     try {
-      return Long.parseLong(properties.getProperty(name, "0"));
+      return Long.parseLong(properties.getProperty(propertyName, "0"));
     } catch (NumberFormatException e) {
       log.warn(
           "The state file {} has the invalid value {} for {}. The value is ignored.",
           file,
-          properties.getProperty(name),
-          name);
+          properties.getProperty(propertyName),
+          propertyName);
       return 0;
     }
   }
@@ -185,15 +185,15 @@ final class FileSetStateFile {
    * Replaces the file atomically. The in-memory state changes only after a successful write, so a
    * failed update is retried.
    */
-  private void write(Properties all) throws IOException {
-    if (all.equals(properties)) {
+  private void write(Properties newProperties) throws IOException {
+    if (newProperties.equals(properties)) {
       return;
     }
     OwnFiles.makeDirectory(Objects.requireNonNull(file.getParent()));
     Path next = file.resolveSibling(file.getFileName() + ".new");
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    all.store(bytes, null);
+    newProperties.store(bytes, null);
     AtomicFile.replace(file, next, bytes.toByteArray(), AtomicFile.FsyncMode.CONTENT);
-    properties = all;
+    properties = newProperties;
   }
 }

@@ -27,7 +27,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
   }
 
   /** Returns the number of the newest version in any state, or 0 if there is none. */
-  long newestNumber() {
+  long newestVersionNumber() {
     return all.isEmpty() ? 0 : all.get(all.size() - 1).number();
   }
 
@@ -57,7 +57,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
   }
 
   /** Returns the number of the {@link #current} version, or 0 if there is none. */
-  long currentNumber() {
+  long currentVersionNumber() {
     FileSetVersion current = current();
     return current == null ? 0 : current.number();
   }
@@ -78,7 +78,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
       if (next != null) {
         return isSameProposal(next, stage) ? Outcome.DUPLICATE : Outcome.CONFLICT;
       }
-      return inProgress() == null && stage.precedingVersion() == newestNumber()
+      return inProgress() == null && stage.precedingVersion() == newestVersionNumber()
           ? Outcome.APPLIED
           : Outcome.CONFLICT;
     }
@@ -111,26 +111,26 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
    * Returns the history after applying a log entry that {@link #predictOutcomeOfApplying} has
    * accepted.
    *
-   * @param index the entry's log index, which becomes the number of a new version
-   * @param atMs the time at which the entry was proposed
+   * @param logIndex the entry's log index, which becomes the number of a new version
+   * @param proposedAtMs the time at which the entry was proposed
    */
-  FileSetVersionHistory apply(FileSetLogEntry step, long index, long atMs) {
+  FileSetVersionHistory apply(FileSetLogEntry entry, long logIndex, long proposedAtMs) {
     List<FileSetVersion> next = new ArrayList<>(all);
-    if (step instanceof FileSetLogEntry.StageVersion stage) {
+    if (entry instanceof FileSetLogEntry.StageVersion stage) {
       next.add(
           new FileSetVersion(
-              index,
-              currentNumber(),
+              logIndex,
+              currentVersionNumber(),
               stage.manifest(),
               stage.author(),
               stage.note(),
-              atMs,
+              proposedAtMs,
               State.STAGED,
               null));
       int keeps = Math.max(1, Math.min(stage.versionsToKeep(), FileSetLogEntry.MAX_KEEP));
       return new FileSetVersionHistory(next, keeps, stage.dryRun()).withoutOldestVersions();
     }
-    FileSetLogEntry.ChangeState move = (FileSetLogEntry.ChangeState) step;
+    FileSetLogEntry.ChangeState move = (FileSetLogEntry.ChangeState) entry;
     next.replaceAll(each -> each.number() == move.version() ? withNewState(each, move) : each);
     return new FileSetVersionHistory(next, retentionLimit, newestIsDryRun).withoutOldestVersions();
   }

@@ -122,7 +122,7 @@ final class FileSetVersionInstaller {
         if (!wanted.equals(targetVersion())) {
           return;
         }
-        install(wanted);
+        prepareInstallAndReloadAsNeeded(wanted);
       }
       installer.discardStagedVersionsExcept(number);
       ownVersions.handleRolloutOutcomes();
@@ -138,7 +138,7 @@ final class FileSetVersionInstaller {
         reloadState.resetProgressToLastReloadedVersion();
       }
       failedVersion = 0;
-      lagReason = wanted == null ? describeMissingRollbackTarget() : "";
+      lagReason = wanted == null ? explainIfNoVersionToRollBackTo() : "";
     } catch (RefusedException e) {
       context.counters().countRefusal(e.reason());
       recordFailure(number, context.timings().refusedRetryDelay(), e);
@@ -159,7 +159,7 @@ final class FileSetVersionInstaller {
    * Returns a problem description if the installed version failed but has no earlier version to
    * roll back to; otherwise an empty string.
    */
-  private String describeMissingRollbackTarget() {
+  private String explainIfNoVersionToRollBackTo() {
     FileSetVersion live = context.table().historyOf(name).find(tree.liveVersion());
     return live == null || live.state() != State.BACK
         ? ""
@@ -181,23 +181,23 @@ final class FileSetVersionInstaller {
     lagReason = text;
   }
 
-  private boolean hasPendingWorkForVersion(FileSetVersion wanted) {
-    return wanted.state() == State.STAGED
+  private boolean hasPendingWorkForVersion(FileSetVersion targetVersion) {
+    return targetVersion.state() == State.STAGED
         ? !preparationProgress()
-            .hasVersionAndState(wanted.number(), FileSetStepProgress.State.READY)
-        : wanted.number() != tree.liveVersion() || reloadState.isReloadDue(wanted);
+            .hasVersionAndState(targetVersion.number(), FileSetStepProgress.State.READY)
+        : targetVersion.number() != tree.liveVersion() || reloadState.isReloadDue(targetVersion);
   }
 
-  private void install(FileSetVersion wanted) throws IOException, RefusedException {
-    if (wanted.number() != tree.liveVersion()) {
-      installer.prepare(wanted);
-      if (wanted.state() == State.STAGED) {
+  private void prepareInstallAndReloadAsNeeded(FileSetVersion targetVersion) throws IOException, RefusedException {
+    if (targetVersion.number() != tree.liveVersion()) {
+      installer.prepare(targetVersion);
+      if (targetVersion.state() == State.STAGED) {
         return;
       }
-      installer.installOrReportFailure(wanted);
+      installer.installOrReportFailure(targetVersion);
     }
-    if (reloadState.isReloadDue(wanted)) {
-      reloader.reload(wanted);
+    if (reloadState.isReloadDue(targetVersion)) {
+      reloader.reload(targetVersion);
     }
   }
 
@@ -206,7 +206,7 @@ final class FileSetVersionInstaller {
    * may call this method.
    */
   void interruptOnceVersionSwitchEnds(Thread thread) {
-    installer.interrupt(thread);
+    installer.interruptOnceVersionSwitchEnds(thread);
   }
 
   /**

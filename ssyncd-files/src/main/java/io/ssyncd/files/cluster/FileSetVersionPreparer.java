@@ -148,10 +148,10 @@ final class FileSetVersionPreparer {
     }
   }
 
-  private void stage(long number, Manifest next) throws IOException, RefusedException {
+  private void stage(long version, Manifest manifest) throws IOException, RefusedException {
     try {
-      int fetched = next.entries().size() + 1;
-      tree.stage(number, next, written -> reportProgress(number, fetched + written));
+      int fetched = manifest.entries().size() + 1;
+      tree.stage(version, manifest, written -> reportProgress(version, fetched + written));
       writeFailures = 0;
     } catch (InterruptedIOException e) {
       throw e;
@@ -159,8 +159,8 @@ final class FileSetVersionPreparer {
       if (++writeFailures >= MAX_WRITE_FAILURES) {
         writeFailures = 0;
         String why = "the new files cannot be written: " + FileSetContext.errorMessage(e);
-        if (acceptedVersion == number) {
-          onAcceptedVersionFailed.accept(FileSetStepProgress.ofRefusedStep(number, why));
+        if (acceptedVersion == version) {
+          onAcceptedVersionFailed.accept(FileSetStepProgress.ofRefusedStep(version, why));
         }
         throw new RefusedException(RefusedException.RefusalReason.BOUND, why);
       }

@@ -31,7 +31,7 @@ final class FileSetVersionSwitcher {
   private final OwnVersionTracker ownVersions;
 
   /**
-   * Held while a version is being installed. {@link #interrupt} waits for this lock, so that it
+   * Held while a version is being installed. {@link #interruptOnceVersionSwitchEnds} waits for this lock, so that it
    * never aborts an installation halfway.
    */
   private final Lock switchLock = new ReentrantLock();
@@ -59,7 +59,7 @@ final class FileSetVersionSwitcher {
 
   /**
    * Replaces the live directory's files with those of a version that is already staged and checked.
-   * A concurrent call of {@link #interrupt} blocks until the switch has finished.
+   * A concurrent call of {@link #interruptOnceVersionSwitchEnds} blocks until the switch has finished.
    */
   void switchTo(FileSetVersion next, Cause cause) throws IOException {
     switchLock.lock();
@@ -77,7 +77,7 @@ final class FileSetVersionSwitcher {
    * Waits until no version is being installed, and then interrupts the given thread. Any thread may
    * call this method.
    */
-  void interrupt(Thread thread) {
+  void interruptOnceVersionSwitchEnds(Thread thread) {
     switchLock.lock();
     try {
       thread.interrupt();
@@ -115,7 +115,7 @@ final class FileSetVersionSwitcher {
     boolean madeFromLiveDirectory =
         proposals.wasProposedFromLocalLiveDirectory(versions, next)
             || (own != null && own.number() == next.number());
-    Manifest manifest = contents.load(next.manifest()).manifest();
+    Manifest manifest = contents.loadManifest(next.manifest()).manifest();
     boolean preserveBase =
         hasEditsFromIncompleteRollout(versions, base)
             || wouldRollbackReplaceFileResavedByUser(versions.find(base), manifest);
@@ -142,18 +142,18 @@ final class FileSetVersionSwitcher {
           preserveBase && versions.find(base) == null ? stateFile.manifestHashOf(base) : null;
       if (prunedManifestHash != null && contents.blobs().has(prunedManifestHash)) {
         tree.saveRolledBackChangesAsConflictCopies(
-            base, contents.load(prunedManifestHash).manifest(), manifest);
+            base, contents.loadManifest(prunedManifestHash).manifest(), manifest);
       }
     }
     if (next.number() != base) {
       importedVersion =
-          proposals.isProposedFromOtherDirectoryOrOldVersion(versions, next) ? next.number() : 0;
+          proposals.wasProposedFromOutsideLiveDirectory(versions, next) ? next.number() : 0;
     }
     stateFile.saveOwnVersionAwaitingSuccessfulRollout(
-        duplicate || hasLocalEditsAndIsNotRolledOut(next) ? next.number() : 0);
+        duplicate || isOwnVersionWithoutSuccessfulRollout(next) ? next.number() : 0);
     proposals.clear();
-    contents.pin(name, "held", next.manifest());
-    contents.unpin(name, "read");
+    contents.pinManifest(name, "held", next.manifest());
+    contents.unpinManifest(name, "read");
     log.info(
         "File set {}: version {}, published by {}, is live.", name, next.number(), next.author());
     if (savedConflictCopies) {
@@ -177,7 +177,7 @@ final class FileSetVersionSwitcher {
     if (installed == null
         ? installedVersion != 0
             && stateFile.ownVersionAwaitingSuccessfulRollout() == installedVersion
-        : hasLocalEditsAndIsNotRolledOut(installed)) {
+        : isOwnVersionWithoutSuccessfulRollout(installed)) {
       return true;
     }
     // If an installation was interrupted, the directory may hold files of a version newer than
@@ -189,21 +189,21 @@ final class FileSetVersionSwitcher {
                 each ->
                     each.number() > installedVersion
                         && each.state() == State.BACK
-                        && hasLocalEditsAndIsNotRolledOut(each));
+                        && isOwnVersionWithoutSuccessfulRollout(each));
   }
 
-  private boolean hasLocalEditsAndIsNotRolledOut(FileSetVersion version) {
+  private boolean isOwnVersionWithoutSuccessfulRollout(FileSetVersion version) {
     return version.state() != State.PROVEN
         && (stateFile.ownVersionAwaitingSuccessfulRollout() == version.number()
             || (version.author().equals(context.self()) && version.number() != importedVersion));
   }
 
   private boolean wouldRollbackReplaceFileResavedByUser(
-      @Nullable FileSetVersion installed, Manifest next) throws IOException {
+      @Nullable FileSetVersion installed, Manifest incomingManifest) throws IOException {
     return installed != null
         && installed.state() == State.BACK
         && wasIncomingChangeAlsoMadeLocally(
-            installed.number(), next, DuplicateEdits::wouldReplaceFileRewrittenWithSameContent);
+            installed.number(), incomingManifest, DuplicateEdits::wouldReplaceFileRewrittenWithSameContent);
   }
 
   /**

@@ -237,7 +237,7 @@ final class FileSetWorker implements AutoCloseable {
   private void restoreStateAtStartup() {
     Hash installedManifestHash = stateFile.manifestHashOf(tree.liveVersion());
     if (installedManifestHash != null) {
-      context.contents().pin(name, "held", installedManifestHash);
+      context.contents().pinManifest(name, "held", installedManifestHash);
     }
     copies.reloadConflictCopyListFromDisk();
     state = initialState();
@@ -353,7 +353,7 @@ final class FileSetWorker implements AutoCloseable {
       context.counters().add("scan_ms", (System.nanoTime() - began) / 1_000_000);
       if (depth == ScanDepth.ALL_FILES) {
         installer.verifyAndRepairInstalledVersionBlobs();
-        lastFullScanManifest = context.contents().storeAndPin(name, "read", () -> seen);
+        lastFullScanManifest = context.contents().storeAndPinManifest(name, "read", () -> seen);
         readMs = now;
       }
       digest = ManifestCodec.digestIgnoringTimes(seen);

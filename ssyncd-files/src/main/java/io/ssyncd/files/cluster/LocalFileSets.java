@@ -87,20 +87,20 @@ final class LocalFileSets implements AutoCloseable {
    * Replaces a file set's worker with one that uses the new settings. The old worker finishes its
    * pending work first.
    */
-  void reconfigure(FileSet next) {
-    configured.put(next.name(), next);
-    FileSetWorker before = sets.get(next.name());
+  void reconfigure(FileSet newConfig) {
+    configured.put(newConfig.name(), newConfig);
+    FileSetWorker before = sets.get(newConfig.name());
     if (before != null) {
-      before.stopWhenIdle(() -> restartWithLatestConfig(next.name()));
+      before.stopWhenIdle(() -> restartWithLatestConfig(newConfig.name()));
     }
   }
 
-  private void restartWithLatestConfig(String name) {
-    FileSet now = Objects.requireNonNull(configured.get(name));
+  private void restartWithLatestConfig(String fileSetName) {
+    FileSet now = Objects.requireNonNull(configured.get(fileSetName));
     FileSetWorker after = createWorker(now);
-    sets.put(name, after);
+    sets.put(fileSetName, after);
     after.start();
-    FileSet next = Objects.requireNonNull(configured.get(name));
+    FileSet next = Objects.requireNonNull(configured.get(fileSetName));
     if (!next.equals(now)) {
       // The configuration changed again while the file set's worker was being replaced, and only
       // the old worker was notified. Restart the new worker with the latest settings.
@@ -127,8 +127,8 @@ final class LocalFileSets implements AutoCloseable {
   }
 
   /** Returns the file set with the given name, or null if this host does not hold it. */
-  @Nullable FileSetWorker findWorker(String name) {
-    return sets.get(name);
+  @Nullable FileSetWorker findWorker(String fileSetName) {
+    return sets.get(fileSetName);
   }
 
   FileSetRequestHandler requestHandler() {
@@ -147,8 +147,8 @@ final class LocalFileSets implements AutoCloseable {
   }
 
   /** Wakes a file set's thread after a version was added or changed state. Never blocks. */
-  void onVersionsChanged(String name) {
-    FileSetWorker set = sets.get(name);
+  void onVersionsChanged(String fileSetName) {
+    FileSetWorker set = sets.get(fileSetName);
     if (set != null) {
       set.wake();
     }

@@ -77,7 +77,7 @@ final class RecentVersionProposals {
    * directory. Such files come from {@code ssyncdctl files write --from}, or from restoring an
    * older version.
    */
-  boolean isProposedFromOtherDirectoryOrOldVersion(
+  boolean wasProposedFromOutsideLiveDirectory(
       FileSetVersionHistory versions, FileSetVersion version) {
     return wasCreatedByProposal(versions, version, ProposalSource.IMPORTED);
   }

@@ -34,8 +34,8 @@ final class ReloadState {
    * Sets the reload progress that this member reports to the leader. If the progress reports a
    * failure, the leader rolls the file set version back.
    */
-  void setProgress(FileSetStepProgress next) {
-    progress = next;
+  void setProgress(FileSetStepProgress newProgress) {
+    progress = newProgress;
   }
 
   /**

@@ -65,7 +65,7 @@ final class RollbackBlobRepair {
         contents
             .blobs()
             .markForVerification(
-                contents.load(installedManifestHash).contentHashes().stream()
+                contents.loadManifest(installedManifestHash).contentHashes().stream()
                     .filter(needsVerification)
                     .toList());
       }
@@ -74,7 +74,7 @@ final class RollbackBlobRepair {
             "File set {}: rebuilding the rollback copy of the installed version from the files in"
                 + " the directory.",
             name);
-        Hash unused = contents.storeAndPin(name, "held", tree::copyInstalledVersionToBlobStore);
+        Hash unused = contents.storeAndPinManifest(name, "held", tree::copyInstalledVersionToBlobStore);
       }
     } catch (IOException | RefusedException e) {
       retryAtNanos = System.nanoTime() + retryDelay.toNanos();

@@ -114,7 +114,7 @@ final class ServiceReloader {
           || current.state() != State.PROVEN
           || Thread.currentThread().isInterrupted()
           || contents
-              .load(current.manifest())
+              .loadManifest(current.manifest())
               .digestIgnoringTimes()
               .equals(liveDirectoryDigestOrNull())) {
         throw e;

@@ -86,7 +86,7 @@ final class VersionInstaller {
   void installOrReportFailure(FileSetVersion next) throws IOException {
     try {
       boolean replaces =
-          proposals.isProposedFromOtherDirectoryOrOldVersion(context.table().historyOf(name), next);
+          proposals.wasProposedFromOutsideLiveDirectory(context.table().historyOf(name), next);
       switchTo(next, replaces ? Cause.REPLACED : Cause.CONFLICT);
       switchFailures = 0;
     } catch (InterruptedIOException e) {
@@ -136,8 +136,8 @@ final class VersionInstaller {
    * Waits until no version is being installed, and then interrupts the given thread. Any thread may
    * call this method.
    */
-  void interrupt(Thread thread) {
-    versionSwitch.interrupt(thread);
+  void interruptOnceVersionSwitchEnds(Thread thread) {
+    versionSwitch.interruptOnceVersionSwitchEnds(thread);
   }
 
   /**

@@ -48,8 +48,8 @@ final class BackgroundThrottle {
    * Sets the condition under which threads are throttled. It returns true while sessions are being
    * replicated.
    */
-  void setActivityDetector(BooleanSupplier activity) {
-    recordsActive = activity;
+  void setThrottlingCondition(BooleanSupplier isReplicatingSessions) {
+    recordsActive = isReplicatingSessions;
   }
 
   /**

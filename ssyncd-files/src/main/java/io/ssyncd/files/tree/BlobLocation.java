@@ -57,7 +57,7 @@ record BlobLocation(Path file, long offset, long length) {
    */
   boolean matchesHash(Hash hash) throws IOException {
     MessageDigest digest = Hash.newDigest();
-    byte[] buffer = FileContentIo.threadBuffer().array();
+    byte[] buffer = FileContentIo.threadLocalBuffer().array();
     try (InputStream from = open(0)) {
       for (int read = from.read(buffer); read >= 0; read = from.read(buffer)) {
         digest.update(buffer, 0, read);

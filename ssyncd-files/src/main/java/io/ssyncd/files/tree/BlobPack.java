@@ -66,7 +66,7 @@ final class BlobPack {
   }
 
   void write(WritableByteChannel to) throws IOException {
-    ByteBuffer buffer = FileContentIo.threadBuffer().clear();
+    ByteBuffer buffer = FileContentIo.threadLocalBuffer().clear();
     FileContentIo.writeFully(to, ByteBuffer.wrap(encodeIndex()));
     for (byte[] each : contents.values()) {
       if (each.length > buffer.remaining()) {

@@ -67,7 +67,7 @@ final class ConflictCopies {
    * and late writes reach the copy. The caller must call {@link #sync} before it replaces or
    * deletes the live file.
    */
-  void preserveByLink(Path file, String path, Cause cause, long previousVersion, long version)
+  void saveByHardLink(Path file, String path, Cause cause, long previousVersion, long version)
       throws IOException {
     Path to = chooseCopyPath(file, path, version);
     if (!Files.exists(to, LinkOption.NOFOLLOW_LINKS)) {
@@ -82,7 +82,7 @@ final class ConflictCopies {
    * Moves a file or a complete directory out of the live directory, and records it as a conflict
    * copy.
    */
-  void preserveByMove(Path file, String path, Cause cause, long previousVersion, long version)
+  void saveByMove(Path file, String path, Cause cause, long previousVersion, long version)
       throws IOException {
     Path to = chooseCopyPath(file, path, version);
     records.add(
@@ -96,7 +96,7 @@ final class ConflictCopies {
    * Records overwritten changes that have no content to save, such as deletions and mode changes
    * (see {@link UndoneChanges#findRevertedChanges}). The caller must call {@link #sync} afterwards.
    */
-  void recordUndoneChanges(
+  void recordUndoneDeletionsAndMetadataChanges(
       Map<String, String> editedStateByPath, Cause cause, long previousVersion, long version)
       throws IOException {
     for (Map.Entry<String, String> each : editedStateByPath.entrySet()) {
@@ -126,10 +126,10 @@ final class ConflictCopies {
    * Returns the paths in {@code version} whose content is already saved in an undismissed conflict
    * copy.
    */
-  Set<String> pathsSavedAsConflictCopies(Map<String, TreeEntry> version) throws IOException {
+  Set<String> pathsSavedAsConflictCopies(Map<String, TreeEntry> versionEntriesByPath) throws IOException {
     Set<String> paths = new HashSet<>();
-    for (DisplacedEdit each : records.listRecords()) {
-      TreeEntry entry = version.get(each.path());
+    for (DisplacedEdit each : records.listConflicts()) {
+      TreeEntry entry = versionEntriesByPath.get(each.path());
       Path copy = root.resolve(each.conflictCopyPath());
       if (entry != null && existsInCopiesDirectory(copy) && hasSameContentAsEntry(copy, entry)) {
         paths.add(each.path());
@@ -184,8 +184,8 @@ final class ConflictCopies {
   }
 
   /** Returns the undismissed copies, the oldest first. */
-  List<DisplacedEdit> listUndismissed() throws IOException {
-    return records.listRecords();
+  List<DisplacedEdit> listUndismissedConflicts() throws IOException {
+    return records.listConflicts();
   }
 
   /**
@@ -193,7 +193,7 @@ final class ConflictCopies {
    * are warned about. The copies stay on disk until {@link #prune} deletes them.
    */
   void dismissAllCopies() throws IOException {
-    records.remove(records.listRecords());
+    records.remove(records.listConflicts());
   }
 
   /**
@@ -204,13 +204,13 @@ final class ConflictCopies {
    *
    * @return false if some reports could not be cleared yet, so that the call must be repeated
    */
-  boolean deleteCopiesWhoseContentIsInVersion(long version, Manifest rolledOutManifest)
+  boolean clearConflictsResolvedByVersion(long version, Manifest rolledOutManifest)
       throws IOException {
     Map<String, TreeEntry> entries = rolledOutManifest.byPath();
     List<DisplacedEdit> redundant = new ArrayList<>();
     List<DisplacedEdit> redone = new ArrayList<>();
     boolean complete = true;
-    for (DisplacedEdit each : records.listRecords()) {
+    for (DisplacedEdit each : records.listConflicts()) {
       TreeEntry entry = entries.get(each.path());
       if (!each.hasCopy()
           && version >= each.previousVersion()
@@ -282,7 +282,7 @@ final class ConflictCopies {
    * make space.
    */
   void requireCopyCountAndSizeBelowLimits() throws IOException, RefusedException {
-    List<DisplacedEdit> copies = records.listRecords();
+    List<DisplacedEdit> copies = records.listConflicts();
     long bytes =
         copies.stream()
             .filter(DisplacedEdit::hasCopy)
@@ -327,14 +327,14 @@ final class ConflictCopies {
    * directory with a copy that no operator has dismissed yet, plus the newest {@code
    * maxDirectories} other directories.
    */
-  void prune(int maxDirectories) throws IOException {
+  void prune(int dismissedDirectoriesToKeep) throws IOException {
     Set<Long> reported = new HashSet<>();
-    records.listRecords().forEach(each -> reported.add(each.overwritingVersion()));
+    records.listConflicts().forEach(each -> reported.add(each.overwritingVersion()));
     List<Path> found =
         listVersionDirectories().stream()
             .filter(each -> !reported.contains(parseVersion(each)))
             .toList();
-    for (Path each : found.subList(Math.min(maxDirectories, found.size()), found.size())) {
+    for (Path each : found.subList(Math.min(dismissedDirectoriesToKeep, found.size()), found.size())) {
       writeObserver.beforeWrite("forget " + each.getFileName());
       log.warn(
           "Deleting the old conflict copies in {}, because the number of conflict copy directories"

@@ -46,7 +46,7 @@ final class ConflictCopyIndex {
   }
 
   /** Returns the records, the oldest first. */
-  List<DisplacedEdit> listRecords() throws IOException {
+  List<DisplacedEdit> listConflicts() throws IOException {
     reloadIfFileChanged();
     return List.copyOf(byCopy.values());
   }
@@ -55,15 +55,15 @@ final class ConflictCopyIndex {
    * Adds an overwritten local edit to the index, unless it is already listed. The addition is
    * durable only after {@link #sync}.
    */
-  void add(DisplacedEdit record) throws IOException {
+  void add(DisplacedEdit edit) throws IOException {
     reloadIfFileChanged();
-    dirty |= byCopy.putIfAbsent(deduplicationKey(record), record) == null;
+    dirty |= byCopy.putIfAbsent(deduplicationKey(edit), edit) == null;
   }
 
-  private static String deduplicationKey(DisplacedEdit record) {
-    return record.hasCopy()
-        ? record.conflictCopyPath()
-        : record.path() + '\0' + record.undoneOwnerAndMode();
+  private static String deduplicationKey(DisplacedEdit edit) {
+    return edit.hasCopy()
+        ? edit.conflictCopyPath()
+        : edit.path() + '\0' + edit.undoneOwnerAndMode();
   }
 
   /** Removes records durably. The list is unchanged if the write fails. */

@@ -62,7 +62,7 @@ public final class DiskBlobStore implements BlobStore {
 
   @Override
   public void setThrottlingCondition(BooleanSupplier traffic) {
-    throttle.setActivityDetector(traffic);
+    throttle.setThrottlingCondition(traffic);
   }
 
   @Override
@@ -103,7 +103,7 @@ public final class DiskBlobStore implements BlobStore {
    * Forces all blobs to be verified before their next use. Call this after finding a damaged blob,
    * because others are probably damaged too.
    */
-  void markAllUnverified() {
+  void markAllBlobsUnverified() {
     files.markAllUnverified();
   }
 
@@ -121,7 +121,7 @@ public final class DiskBlobStore implements BlobStore {
 
     @Override
     public void put(Hash expected, InputStream from) throws IOException {
-      byte[] buffer = FileContentIo.threadBuffer().array();
+      byte[] buffer = FileContentIo.threadLocalBuffer().array();
       byte[] first = Arrays.copyOf(buffer, from.readNBytes(buffer, 0, buffer.length));
       if (first.length == buffer.length) {
         InputStream all = new SequenceInputStream(new ByteArrayInputStream(first), from);
@@ -155,7 +155,7 @@ public final class DiskBlobStore implements BlobStore {
 
   private void write(FileChannel to, Hash expected, InputStream from) throws IOException {
     MessageDigest digest = Hash.newDigest();
-    byte[] buffer = FileContentIo.threadBuffer().array();
+    byte[] buffer = FileContentIo.threadLocalBuffer().array();
     long length = 0;
     for (int read = from.read(buffer); read >= 0; read = from.read(buffer)) {
       length += read;
@@ -180,10 +180,10 @@ public final class DiskBlobStore implements BlobStore {
   }
 
   private boolean hasFreeSpace(long bytes) throws IOException {
-    return ensureDirectory().toFile().getUsableSpace() - bytes >= minFreeBytes;
+    return ensureBlobDirectoryExists().toFile().getUsableSpace() - bytes >= minFreeBytes;
   }
 
-  private Path ensureDirectory() throws IOException {
+  private Path ensureBlobDirectoryExists() throws IOException {
     OwnFiles.makeDirectory(directory);
     return directory;
   }
@@ -197,13 +197,13 @@ public final class DiskBlobStore implements BlobStore {
   }
 
   /**
-   * Throws if staging the version {@code next} in the directory {@code tree} would leave too little
-   * free space on the blob store's disk. Does nothing if {@code tree} is on another disk.
+   * Throws if staging the version {@code versionToStage} in the directory {@code stagingLocation} would leave too little
+   * free space on the blob store's disk. Does nothing if {@code stagingLocation} is on another disk.
    */
-  void checkSpaceForStaging(Path tree, Manifest next) throws IOException, RefusedException {
-    long bytes = next.entries().stream().mapToLong(TreeEntry::size).sum();
-    Object disk = Files.getAttribute(tree, "unix:dev");
-    if (disk.equals(Files.getAttribute(ensureDirectory(), "unix:dev")) && !hasFreeSpace(bytes)) {
+  void checkSpaceForStaging(Path stagingLocation, Manifest versionToStage) throws IOException, RefusedException {
+    long bytes = versionToStage.entries().stream().mapToLong(TreeEntry::size).sum();
+    Object disk = Files.getAttribute(stagingLocation, "unix:dev");
+    if (disk.equals(Files.getAttribute(ensureBlobDirectoryExists(), "unix:dev")) && !hasFreeSpace(bytes)) {
       throw new RefusedException(RefusedException.RefusalReason.BOUND, diskFullMessage());
     }
   }
@@ -244,6 +244,6 @@ public final class DiskBlobStore implements BlobStore {
 
   /** Flushes all stored blobs to disk. */
   void sync() throws IOException {
-    NativeFiles.syncFileSystem(ensureDirectory());
+    NativeFiles.syncFileSystem(ensureBlobDirectoryExists());
   }
 }

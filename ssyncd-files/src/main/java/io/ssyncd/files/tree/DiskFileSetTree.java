@@ -184,7 +184,7 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public Manifest scan(ScanDepth depth) throws IOException, RefusedException {
-    return treeBuilder.scan(() -> scanDirectory(depth), markers::installedVersionMarker).manifest();
+    return treeBuilder.scanForAutomaticPublishing(() -> scanDirectory(depth), markers::installedVersionMarker).manifest();
   }
 
   @Override
@@ -199,7 +199,7 @@ public final class DiskFileSetTree implements LocalTree {
   @Override
   public Manifest prepareLastScanForPublishing(Manifest before)
       throws IOException, RefusedException {
-    PublishableTree last = treeBuilder.lastScanIfCurrent(liveVersion());
+    PublishableTree last = treeBuilder.lastScannedTreeIfUpToDate(liveVersion());
     return storeScannedFilesAndRunChecks(
             last == null ? capturePublishableTree() : last, before, /* allowMassDeletion= */ false)
         .manifest();
@@ -263,7 +263,7 @@ public final class DiskFileSetTree implements LocalTree {
   public Manifest copyInstalledVersionToBlobStore() throws IOException, RefusedException {
     FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
     Manifest version = markers.installedVersionMarker().manifest();
-    new FileContentCollector(blobs).storeMissingContents(set.path(), version, now);
+    new FileContentCollector(blobs).copyMissingFilesToBlobStore(set.path(), version, now);
     return version;
   }
 
@@ -358,7 +358,7 @@ public final class DiskFileSetTree implements LocalTree {
   public void markPublished(long version, Manifest publishedManifest) throws IOException {
     FileSetScanResult last = lastScanIfCurrent();
     lastScan = null;
-    installer.markInstalled(version, publishedManifest, last);
+    installer.markPublishedVersionAsInstalled(version, publishedManifest, last);
   }
 
   @Override
@@ -441,7 +441,7 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public List<DisplacedEdit> displacedEdits() throws IOException {
-    return conflictCopies.listUndismissed();
+    return conflictCopies.listUndismissedConflicts();
   }
 
   @Override
@@ -450,7 +450,7 @@ public final class DiskFileSetTree implements LocalTree {
     // Delete nothing while the installation of a version is unfinished, because a conflict copy may
     // then still be a hard link to the live file.
     return !markers.isVersionInstallInProgress()
-        && conflictCopies.deleteCopiesWhoseContentIsInVersion(version, proven);
+        && conflictCopies.clearConflictsResolvedByVersion(version, proven);
   }
 
   @Override

@@ -74,7 +74,7 @@ final class EditDebouncer {
   boolean recordChange(String path) {
     if (lastChangeNanos.size() >= MAX_RECENT_PATHS) {
       lastChangeNanos.clear();
-      recordLostEvents();
+      recordLostInotifyEvents();
     }
     lastChangeNanos.put(path, nanoClock.getAsLong());
     return !isAtOrBelowContinuouslyChangingPath(path);
@@ -86,7 +86,7 @@ final class EditDebouncer {
   }
 
   /** Records that inotify events were lost, so that any path may have changed. */
-  void recordLostEvents() {
+  void recordLostInotifyEvents() {
     eventsLost = true;
     lostNanos = nanoClock.getAsLong();
   }
@@ -126,7 +126,7 @@ final class EditDebouncer {
    * Returns whether the last scan started because the maximum publishing delay expired while files
    * were still changing. The result of such a scan is published immediately.
    */
-  boolean isScanForcedByMaxDelay() {
+  boolean wasLastScanForcedByMaxDelay() {
     return forced;
   }
 
@@ -184,10 +184,10 @@ final class EditDebouncer {
    * Returns the published paths that were deleted so recently that a program may be about to create
    * them again. Their deletion must not be published yet.
    */
-  Set<String> recentlyDeletedPaths(FileSetScanResult scanResult, Manifest base) {
+  Set<String> recentlyDeletedPaths(FileSetScanResult scanResult, Manifest publishedManifest) {
     Set<String> deleted = new HashSet<>();
     if (continuouslyChanging || !unstablePaths.isEmpty()) {
-      for (TreeEntry entry : base.entries()) {
+      for (TreeEntry entry : publishedManifest.entries()) {
         String path = entry.path();
         if (!scanResult.entries.containsKey(path)
             && canPublishWithoutWaitingFor(path)

@@ -27,12 +27,12 @@ final class FileContentCollector {
   }
 
   /**
-   * Throws if {@code next} lacks more than half of the files in {@code before}, and also has fewer
+   * Throws if {@code after} lacks more than half of the files in {@code before}, and also has fewer
    * files in total. The second condition allows mass renames.
    */
-  static void rejectMassDeletion(Manifest before, Manifest next) throws RefusedException {
+  static void rejectMassDeletion(Manifest before, Manifest after) throws RefusedException {
     Set<String> oldPaths = nonDirectoryPaths(before);
-    Set<String> newPaths = nonDirectoryPaths(next);
+    Set<String> newPaths = nonDirectoryPaths(after);
     long missingCount = oldPaths.stream().filter(path -> !newPaths.contains(path)).count();
     if (2 * missingCount > oldPaths.size() && newPaths.size() < oldPaths.size()) {
       throw new RefusedException(
@@ -85,12 +85,12 @@ final class FileContentCollector {
    * Copies a version's files from the live directory into the blob store, if the store lacks them
    * and the directory still has them.
    */
-  void storeMissingContents(Path root, Manifest version, FileSetScanResult live)
+  void copyMissingFilesToBlobStore(Path root, Manifest version, FileSetScanResult liveDirectoryScan)
       throws IOException {
     Set<Hash> missing = new HashSet<>(blobs.findMissing(version.contentHashes()));
     try (SecureDirectoryTree tree = new SecureDirectoryTree(root, DiskWriteObserver.NONE);
         BlobStore.Batch batch = blobs.newBatch()) {
-      for (TreeEntry entry : live.entries.values()) {
+      for (TreeEntry entry : liveDirectoryScan.entries.values()) {
         Hash hash = entry.hash();
         if (hash != null && missing.contains(hash) && storeFile(tree, entry.path(), hash, batch)) {
           missing.remove(hash);

@@ -19,7 +19,7 @@ final class FileContentIo {
   private FileContentIo() {}
 
   /** Returns the calling thread's array-backed buffer. Use it for only one file at a time. */
-  static ByteBuffer threadBuffer() {
+  static ByteBuffer threadLocalBuffer() {
     return BUFFER.get();
   }
 

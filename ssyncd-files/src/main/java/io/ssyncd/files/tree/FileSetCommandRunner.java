@@ -83,12 +83,12 @@ final class FileSetCommandRunner {
    * Runs a command, or does nothing if none is configured.
    *
    * @param configuredCommand the command as it appears in the configuration
-   * @param command the command line to execute, which may wrap the configured command
+   * @param commandToExecute the command line to execute, which may wrap the configured command
    */
   private void runCommandIfConfigured(
       RefusalReason reasonOnFailure,
       List<String> configuredCommand,
-      List<String> command,
+      List<String> commandToExecute,
       Duration timeout)
       throws RefusedException {
     if (configuredCommand.isEmpty()) {
@@ -99,7 +99,7 @@ final class FileSetCommandRunner {
       throw new RefusedException(reasonOnFailure, objection);
     }
     try {
-      ProgramRun.End end = new ProgramRun(command, Map.of("SET", set.name()), timeout).run();
+      ProgramRun.End end = new ProgramRun(commandToExecute, Map.of("SET", set.name()), timeout).run();
       if (end.result() != ProgramRun.Result.OK) {
         String output = String.join("; ", end.output());
         String subject =

@@ -148,7 +148,7 @@ final class FileSetScanResult {
    * Returns whether the directory exceeds a file set limit. The scan skips the remaining files in
    * that case.
    */
-  boolean exceedsLimits() {
+  boolean exceedsFileSetLimits() {
     return replaceError != null && replaceError.reason() == RefusedException.RefusalReason.BOUND;
   }
 

@@ -123,12 +123,12 @@ final class FileSetScanner {
         continue;
       }
       boolean named = FileNameEncoding.isDecodable(file.getFileName());
-      if (scanResult.exceedsLimits() || file.endsWith(TreeRules.METADATA_DIRECTORY)) {
+      if (scanResult.exceedsFileSetLimits() || file.endsWith(TreeRules.METADATA_DIRECTORY)) {
         continue;
       }
       if (excludes.isExcluded(path)) {
         boolean unused = named && scanResult.ignored.add(path);
-        if (excludes.isExcludedSolelyForVimTempFileName(path) && existsAndIsNotEmptyFile(file)) {
+        if (excludes.isExcludedOnlyAsVimTempFile(path) && existsAndIsNotEmptyFile(file)) {
           // The file is named 4913, like the empty file that vim creates to test write access. This
           // file has content, so a user created it. Report that it cannot be published, because
           // members that run ssyncd 1.0.0 ignore that name.
@@ -166,7 +166,7 @@ final class FileSetScanner {
     CachedEntry before = cache.get(path);
     try {
       if (before == null
-          || found.exceedsLimits()
+          || found.exceedsFileSetLimits()
           || !before.stat().equals(FileStat.of(file))
           || !before
               .entry()
@@ -297,7 +297,7 @@ final class FileSetScanner {
     TreeRules.checkSize(path, stat.size());
     long nowMs = System.currentTimeMillis();
     MessageDigest digest = Hash.newDigest();
-    ByteBuffer buffer = FileContentIo.threadBuffer();
+    ByteBuffer buffer = FileContentIo.threadLocalBuffer();
     try (SeekableByteChannel from =
         parentDirectory.newByteChannel(
             file.getFileName(), Set.of(StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS))) {
@@ -367,7 +367,7 @@ final class FileSetScanner {
     }
   }
 
-  private static RefusedException unsafePathError(String path, String text) {
-    return new RefusedException(RefusalReason.UNSAFE, path + " " + text);
+  private static RefusedException unsafePathError(String path, String problem) {
+    return new RefusedException(RefusalReason.UNSAFE, path + " " + problem);
   }
 }

@@ -133,7 +133,7 @@ final class FileSetWatcher implements Closeable {
    */
   boolean isReadyToPublish() {
     processEvents();
-    return debouncer.isScanForcedByMaxDelay() || (!awaitsOpenFile && hasQuietPeriodElapsed());
+    return debouncer.wasLastScanForcedByMaxDelay() || (!awaitsOpenFile && hasQuietPeriodElapsed());
   }
 
   private boolean hasQuietPeriodElapsed() {
@@ -147,7 +147,7 @@ final class FileSetWatcher implements Closeable {
    */
   boolean isLastScanStillPublishable() {
     processEvents();
-    return debouncer.isScanForcedByMaxDelay() || (!changed && fullyWatched);
+    return debouncer.wasLastScanForcedByMaxDelay() || (!changed && fullyWatched);
   }
 
   EditDebouncer debouncer() {
@@ -238,7 +238,7 @@ final class FileSetWatcher implements Closeable {
       for (WatchEvent<?> event : key.pollEvents()) {
         if (event.kind() == OVERFLOW) {
           long unused = overflows.incrementAndGet();
-          debouncer.recordLostEvents();
+          debouncer.recordLostInotifyEvents();
           any = true;
         } else {
           any |= recordChange(((Path) key.watchable()).resolve((Path) event.context()));

@@ -99,15 +99,15 @@ final class JournaledTreeSwitcher {
    * @return whether any local edit was saved as a conflict copy
    */
   boolean installVersion(
-      SwitchPlan requested, Manifest next, @Nullable FileSetScanResult recentScan)
+      SwitchPlan requestedPlan, Manifest newManifest, @Nullable FileSetScanResult recentScan)
       throws IOException {
     FileSetVersionMarker installed = markers.installedVersionMarker();
     FileSetVersionMarker unfinished = markers.readUnfinishedInstallTarget().orElse(null);
     FileSetVersionMarker target =
-        new FileSetVersionMarker(requested.version(), installed.leftoverDirectories(), next);
+        new FileSetVersionMarker(requestedPlan.version(), installed.leftoverDirectories(), newManifest);
     FileSetScanResult live = recentScan == null ? scanLiveDirectory(target) : recentScan;
     recordLocalEdits(live);
-    Cause cause = requested.cause();
+    Cause cause = requestedPlan.cause();
     if (cause.keepsNonConflictingEdits()) {
       if (installed.version() == 0) {
         cause = Cause.FIRST_VERSION;
@@ -120,7 +120,7 @@ final class JournaledTreeSwitcher {
       }
     }
     SwitchPlan plan =
-        new SwitchPlan(target.version(), cause, requested.treatInstalledFilesAsLocalEdits());
+        new SwitchPlan(target.version(), cause, requestedPlan.backUpUneditedFiles());
     ensureMetadataDirectory();
     writeObserver.beforeWrite("write plan");
     plan.write(planFile);
@@ -145,9 +145,9 @@ final class JournaledTreeSwitcher {
     }
   }
 
-  private FileSetScanResult scanLiveDirectory(FileSetVersionMarker next) throws IOException {
+  private FileSetScanResult scanLiveDirectory(FileSetVersionMarker versionMarker) throws IOException {
     try {
-      return scanner.scan(ScanDepth.CHANGED_FILES, next.leftoverDirectories());
+      return scanner.scan(ScanDepth.CHANGED_FILES, versionMarker.leftoverDirectories());
     } catch (RefusedException e) {
       // The scanner throws RefusedException only if the file set's directory is missing. That is a
       // disk problem and not a rejection of the files, so convert it to an IOException.
@@ -238,7 +238,7 @@ final class JournaledTreeSwitcher {
     // Local edits are normally found by comparing the directory with the installed version. If this
     // member published the file set's first version, no version is installed yet. In that case
     // compare with the incoming version, which was made from this directory.
-    boolean authored = installedVersion == 0 && plan.treatInstalledFilesAsLocalEdits();
+    boolean authored = installedVersion == 0 && plan.backUpUneditedFiles();
     Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
     Map<String, TreeEntry> merged = trees.merged().byPath();
     Map<String, TreeEntry> unfinished = trees.interruptedInstallTarget().byPath();
@@ -258,7 +258,7 @@ final class JournaledTreeSwitcher {
       local.values().removeIf(UndoneChanges.DELETED::equals);
     }
     Cause cause = plan.cause().keepsNonConflictingEdits() ? Cause.CONFLICT : plan.cause();
-    conflictCopies.recordUndoneChanges(local, cause, installedVersion, plan.version());
+    conflictCopies.recordUndoneDeletionsAndMetadataChanges(local, cause, installedVersion, plan.version());
     if (plan.version() > installedVersion) {
       Map<String, String> remote =
           UndoneChanges.findRevertedChanges(base, trees.incoming().byPath(), merged);
@@ -266,7 +266,7 @@ final class JournaledTreeSwitcher {
       // edits have overridden. They are reported as conflicts below. Omit files that were also
       // deleted and then recreated locally, because the new file is newer than the deletion.
       remote.keySet().removeIf(history::wasDeleted);
-      conflictCopies.recordUndoneChanges(
+      conflictCopies.recordUndoneDeletionsAndMetadataChanges(
           remote, Cause.EDITED_HERE, installedVersion, plan.version());
     }
     conflictCopies.sync();
@@ -278,14 +278,14 @@ final class JournaledTreeSwitcher {
    * already saved.
    */
   void saveRolledBackChangesAsConflictCopies(
-      long version, Manifest rolledBack, Manifest manifestBeforeChanges) throws IOException {
+      long version, Manifest rolledBackManifest, Manifest manifestBeforeChanges) throws IOException {
     FileSetVersionMarker installed = markers.installedVersionMarker();
     Map<String, TreeEntry> live = scanLiveDirectory(installed).entries;
     Map<String, TreeEntry> base =
         scanner.keepPathsMatchingIncludePatterns(manifestBeforeChanges).byPath();
-    Map<String, TreeEntry> edited = scanner.keepPathsMatchingIncludePatterns(rolledBack).byPath();
+    Map<String, TreeEntry> edited = scanner.keepPathsMatchingIncludePatterns(rolledBackManifest).byPath();
     ensureMetadataDirectory();
-    conflictCopies.recordUndoneChanges(
+    conflictCopies.recordUndoneDeletionsAndMetadataChanges(
         UndoneChanges.findRevertedChanges(base, edited, live),
         Cause.ROLLED_BACK,
         version,
@@ -311,7 +311,7 @@ final class JournaledTreeSwitcher {
             continue;
           }
           staged.createEntryAtTemporaryPath(entry);
-          conflictCopies.preserveByLink(
+          conflictCopies.saveByHardLink(
               tempEntry, path, Cause.ROLLED_BACK, version, installed.version());
           Files.delete(tempEntry);
         }
@@ -326,7 +326,7 @@ final class JournaledTreeSwitcher {
    * directory. Also truncates the files' modification times to milliseconds, as on the other
    * members.
    */
-  void markInstalled(
+  void markPublishedVersionAsInstalled(
       long version, Manifest publishedManifest, @Nullable FileSetScanResult recentScan)
       throws IOException {
     FileSetVersionMarker next =
@@ -337,7 +337,7 @@ final class JournaledTreeSwitcher {
       for (TreeEntry entry : publishedManifest.entries()) {
         FileStat stat = live.stats.get(entry.path());
         if (stat != null && entry.equals(live.entries.get(entry.path()))) {
-          tree.setModifiedTime(entry, stat);
+          tree.setModifiedTimeIfUnchangedSinceScan(entry, stat);
         }
       }
     }

@@ -160,7 +160,7 @@ final class LiveDirectoryUpdate {
                   && !hasContentOfKnownVersion(found);
       FileStat current = displaced ? statOrNull(path) : null;
       if (current != null && current.fileType() != FileStat.DIRECTORY) {
-        conflictCopies.preserveByLink(
+        conflictCopies.saveByHardLink(
             root.resolve(path), path, chooseConflictCopyCause(found), baseVersion, version);
         savedConflictCopy = true;
       }
@@ -211,7 +211,7 @@ final class LiveDirectoryUpdate {
     }
     if (current.fileType() != FileStat.DIRECTORY) {
       saveConflictCopyIfEdited(path, current);
-      replacedFileGuard.recordOriginalPath(path);
+      replacedFileGuard.recordPathForCrashRecovery(path);
       tree.moveFileToMetadataDirectory(path, metadataTree);
       replacedFileGuard.discardReplacedFile(path, current, live.stats.get(path));
     } else if (live.unsupported.contains(path)) {
@@ -231,7 +231,7 @@ final class LiveDirectoryUpdate {
 
   private void moveToConflictCopy(String path) throws IOException {
     tree.closeSubdirectories();
-    conflictCopies.preserveByMove(
+    conflictCopies.saveByMove(
         root.resolve(path), path, chooseConflictCopyCause(null), baseVersion, version);
     savedConflictCopy = true;
   }
@@ -271,7 +271,7 @@ final class LiveDirectoryUpdate {
     List<TreeEntry> all = staged.listSubtree(entry, wanted);
     if (all.isEmpty()) {
       staged.createEntryAtTemporaryPath(entry);
-      tree.moveFrom(metadataTree, StagedTree.SINGLE_ENTRY_NAME, entry.path());
+      tree.moveDirectoryFrom(metadataTree, StagedTree.SINGLE_ENTRY_NAME, entry.path());
       return;
     }
     for (TreeEntry each : all) {
@@ -280,7 +280,7 @@ final class LiveDirectoryUpdate {
         metadataTree.setOwnerAndMode(version + "/" + each.path(), each);
       }
     }
-    tree.moveFrom(metadataTree, version + "/" + entry.path(), entry.path());
+    tree.moveDirectoryFrom(metadataTree, version + "/" + entry.path(), entry.path());
   }
 
   private void installFile(TreeEntry entry) throws IOException {
@@ -292,7 +292,7 @@ final class LiveDirectoryUpdate {
       if (entry.equalsIgnoringTime(sent)) {
         // The last scan found this file up to date, so set only its modification time. Rewriting it
         // could destroy a newer edit made after the scan.
-        tree.setModifiedTime(entry, seen);
+        tree.setModifiedTimeIfUnchangedSinceScan(entry, seen);
       }
       return;
     }
@@ -323,12 +323,12 @@ final class LiveDirectoryUpdate {
                 // A user deleted the file after the scan. Installing the version restores the file,
                 // so report that the user's deletion was undone.
                 .type()) {
-      conflictCopies.recordUndoneChanges(
+      conflictCopies.recordUndoneDeletionsAndMetadataChanges(
           Map.of(path, UndoneChanges.DELETED), chooseConflictCopyCause(null), baseVersion, version);
       conflictCopies.sync();
     }
-    replacedFileGuard.recordOriginalPath(path);
-    tree.replace(metadataTree, source, path);
+    replacedFileGuard.recordPathForCrashRecovery(path);
+    tree.replaceWithStagedFile(metadataTree, source, path);
     replacedFileGuard.discardReplacedFile(path, current, seen);
   }
 
@@ -344,7 +344,7 @@ final class LiveDirectoryUpdate {
         || !current.equals(live.stats.get(path))
         || (current.fileType() == FileStat.FILE
             && NativeFiles.isBeingWritten(root.resolve(path)))) {
-      conflictCopies.preserveByLink(
+      conflictCopies.saveByHardLink(
           root.resolve(path),
           path,
           edited ? chooseConflictCopyCause(found) : Cause.BEING_WRITTEN,
@@ -358,7 +358,7 @@ final class LiveDirectoryUpdate {
   private boolean hasContentOfKnownVersion(TreeEntry found) {
     String path = found.path();
     return ThreeWayMerge.hasSameContent(found, incoming.get(path))
-        || (!plan.treatInstalledFilesAsLocalEdits()
+        || (!plan.backUpUneditedFiles()
             && (ThreeWayMerge.hasSameContent(found, base.get(path))
                 || ThreeWayMerge.hasSameContent(found, unfinished.get(path))));
   }

@@ -50,7 +50,7 @@ final class PublishableTreeBuilder {
   }
 
   /** Scans the live directory for automatic publication, and updates the inotify watches. */
-  PublishableTree scan(ScanResultSupplier directoryScan, InstalledVersionSupplier base)
+  PublishableTree scanForAutomaticPublishing(ScanResultSupplier directoryScan, InstalledVersionSupplier installedVersionSupplier)
       throws IOException, RefusedException {
     watch.onScanStart();
     scanned = null;
@@ -59,7 +59,7 @@ final class PublishableTreeBuilder {
       FileSetScanResult found = directoryScan.scanDirectory();
       watch.watchDirectories(directoriesToWatch(found));
       watch.processEventsDuringScan();
-      FileSetVersionMarker live = base.get();
+      FileSetVersionMarker live = installedVersionSupplier.get();
       Set<String> unstablePaths =
           new HashSet<>(debouncer.findPathsStillChanging(found, live.manifest()));
       PublishableTree snapshot = new PublishableTree(found, live, unstablePaths);
@@ -114,9 +114,9 @@ final class PublishableTreeBuilder {
    * Returns the file tree that the last directory scan prepared for publishing. Returns null if
    * that tree is outdated, because files have changed or another version has been installed since.
    */
-  @Nullable PublishableTree lastScanIfCurrent(long liveVersion) {
+  @Nullable PublishableTree lastScannedTreeIfUpToDate(long installedVersion) {
     PublishableTree last = scanned;
-    return last != null && last.baseVersion() == liveVersion && watch.isLastScanStillPublishable()
+    return last != null && last.baseVersion() == installedVersion && watch.isLastScanStillPublishable()
         ? last
         : null;
   }
@@ -166,11 +166,11 @@ final class PublishableTreeBuilder {
    *     that changed after the scan is listed with its last published state
    */
   Manifest storeAllFilesIncludingUnpublishable(
-      PublishableTree scannedTree, FileSetScanResult scanResult, FileSetVersionMarker base)
+      PublishableTree scannedTree, FileSetScanResult scanResult, FileSetVersionMarker installedVersion)
       throws IOException, RefusedException {
     PublishableTree unused = copyFilesToBlobStore(scannedTree);
     Map<String, TreeEntry> entries = new HashMap<>(scanResult.entries);
-    Map<String, TreeEntry> before = base.manifest().byPath();
+    Map<String, TreeEntry> before = installedVersion.manifest().byPath();
     for (String path :
         collector.storeContentsAndListChangedPaths(root, Manifest.of(entries.values()))) {
       TreeEntry published = before.get(path);

@@ -50,7 +50,7 @@ final class ReplacedFileGuard {
    * Records the path that is about to be replaced or deleted, for crash recovery. The caller must
    * call {@link #discardReplacedFile} afterwards.
    */
-  void recordOriginalPath(String path) throws IOException {
+  void recordPathForCrashRecovery(String path) throws IOException {
     Path unused = Files.createSymbolicLink(originalPathLink, Path.of(path));
   }
 
@@ -127,7 +127,7 @@ final class ReplacedFileGuard {
   }
 
   private void recordOverwrittenOwnerOrModeChange(String path) throws IOException {
-    conflictCopies.recordUndoneChanges(
+    conflictCopies.recordUndoneDeletionsAndMetadataChanges(
         Map.of(path, ConflictCopies.describeOwnerAndMode(file)),
         Cause.BEING_WRITTEN,
         base,
@@ -138,12 +138,12 @@ final class ReplacedFileGuard {
   private void saveConflictCopyIfModifiedThenDelete(String path, boolean wasModified)
       throws IOException {
     if (FileStat.of(file).fileType() == FileStat.DIRECTORY) {
-      conflictCopies.preserveByMove(file, path, Cause.BEING_WRITTEN, base, version);
+      conflictCopies.saveByMove(file, path, Cause.BEING_WRITTEN, base, version);
       preserved = true;
       return;
     }
     if (wasModified) {
-      conflictCopies.preserveByLink(file, path, Cause.BEING_WRITTEN, base, version);
+      conflictCopies.saveByHardLink(file, path, Cause.BEING_WRITTEN, base, version);
       conflictCopies.sync();
       preserved = true;
     }

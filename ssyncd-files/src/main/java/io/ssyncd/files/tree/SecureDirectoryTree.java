@@ -97,9 +97,9 @@ final class SecureDirectoryTree implements Closeable {
   }
 
   /** Renames a directory of another tree into this one. */
-  void moveFrom(SecureDirectoryTree from, String source, String path) throws IOException {
-    writeObserver.beforeWrite("rename " + path);
-    from.openParent(source).move(fileName(source), openParent(path), fileName(path));
+  void moveDirectoryFrom(SecureDirectoryTree sourceTree, String sourcePath, String targetPath) throws IOException {
+    writeObserver.beforeWrite("rename " + targetPath);
+    sourceTree.openParent(sourcePath).move(fileName(sourcePath), openParent(targetPath), fileName(targetPath));
   }
 
   /**
@@ -107,14 +107,14 @@ final class SecureDirectoryTree implements Closeable {
    * directory. If the file system supports an atomic exchange, the old file is kept in the metadata
    * directory under the name {@link #OUTGOING}.
    */
-  void replace(SecureDirectoryTree metadataTree, String source, String path) throws IOException {
+  void replaceWithStagedFile(SecureDirectoryTree metadataTree, String stagedPath, String path) throws IOException {
     writeObserver.beforeWrite("rename " + path);
-    copyAclToStagedReplacement(root.resolve(path), metadataTree.root.resolve(source));
+    copyAclToStagedReplacement(root.resolve(path), metadataTree.root.resolve(stagedPath));
     // Move the new file out of the staging directory, to the temporary name OUTGOING, before
     // exchanging it with the old file. A direct exchange would leave the old file in the staging
     // directory, where crash recovery would mistake it for the new file.
     SecureDirectoryStream<Path> metadataStream = metadataTree.levels.getLast().stream();
-    metadataTree.openParent(source).move(fileName(source), metadataStream, fileName(OUTGOING));
+    metadataTree.openParent(stagedPath).move(fileName(stagedPath), metadataStream, fileName(OUTGOING));
     String parent = TreeRules.parentPath(path);
     try (NativeFiles.Directory in = NativeFiles.openDirectory(root, parent)) {
       if (!AtomicFileExchange.exchange(
@@ -172,16 +172,16 @@ final class SecureDirectoryTree implements Closeable {
    *
    * @return whether the directory has an ACL
    */
-  boolean removeExtraPermissionsAndCheckForAcl(String path, TreeEntry directory)
+  boolean removeExtraPermissionsAndCheckForAcl(String path, TreeEntry manifestEntry)
       throws IOException {
     writeObserver.beforeWrite("chmod " + path);
     try (NativeFiles.Directory open = NativeFiles.openDirectory(root, path)) {
       if (PosixAcls.hasAccessAcl(open.path())) {
-        PosixAcls.copyAclRestrictedToMode(open.path(), open.path(), directory.mode());
+        PosixAcls.copyAclRestrictedToMode(open.path(), open.path(), manifestEntry.mode());
         return true;
       }
       int oldMode = FileStat.of(open.path()).permissions();
-      int commonMode = oldMode & (directory.mode() | 0700);
+      int commonMode = oldMode & (manifestEntry.mode() | 0700);
       if (commonMode != oldMode) {
         Path unused = Files.setAttribute(open.path(), "unix:mode", commonMode);
       }
@@ -217,10 +217,10 @@ final class SecureDirectoryTree implements Closeable {
    * Sets a file's modification time from a manifest entry, unless the file has changed since the
    * scan.
    */
-  void setModifiedTime(TreeEntry entry, FileStat scanned) throws IOException {
+  void setModifiedTimeIfUnchangedSinceScan(TreeEntry entry, FileStat statFromScan) throws IOException {
     if (entry.type() == Type.FILE
-        && scanned.modifiedNanos() != entry.modifiedMs() * FileStat.NANOS_PER_MS
-        && scanned.equals(FileStat.of(root.resolve(entry.path())))) {
+        && statFromScan.modifiedNanos() != entry.modifiedMs() * FileStat.NANOS_PER_MS
+        && statFromScan.equals(FileStat.of(root.resolve(entry.path())))) {
       writeObserver.beforeWrite("touch " + entry.path());
       attributeView(entry.path()).setTimes(FileTime.fromMillis(entry.modifiedMs()), null, null);
     }

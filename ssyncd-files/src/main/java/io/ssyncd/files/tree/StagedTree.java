@@ -224,7 +224,7 @@ final class StagedTree {
   private void copy(TreeEntry entry, Path target) throws IOException {
     Hash hash = Objects.requireNonNull(entry.hash());
     MessageDigest digest = Hash.newDigest();
-    byte[] buffer = FileContentIo.threadBuffer().array();
+    byte[] buffer = FileContentIo.threadLocalBuffer().array();
     try (InputStream from = blobs.open(hash);
         FileChannel to = OwnFiles.create(target)) {
       for (int read = from.read(buffer); read >= 0; read = from.read(buffer)) {
@@ -233,11 +233,11 @@ final class StagedTree {
         blobs.throttle.throttleAfterWrite(metadataDirectory, read);
       }
     } catch (EOFException e) {
-      blobs.markAllUnverified();
+      blobs.markAllBlobsUnverified();
       throw e;
     }
     if (!FileContentIo.matchesHash(digest, hash)) {
-      blobs.markAllUnverified();
+      blobs.markAllBlobsUnverified();
       throw new IOException(
           "the stored contents of " + entry.path() + " are damaged on this member's disk");
     }

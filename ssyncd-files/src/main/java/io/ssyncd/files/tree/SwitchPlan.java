@@ -15,10 +15,10 @@ import java.nio.file.Path;
  * on disk, so that crash recovery makes the same decisions. It has its own file, because the format
  * of the installation's journal file must stay compatible with ssyncd 1.0.0.
  *
- * @param treatInstalledFilesAsLocalEdits whether even unedited files of the previously installed
+ * @param backUpUneditedFiles whether even unedited files of the previously installed
  *     version are backed up before they are replaced
  */
-record SwitchPlan(long version, Cause cause, boolean treatInstalledFilesAsLocalEdits) {
+record SwitchPlan(long version, Cause cause, boolean backUpUneditedFiles) {
   /**
    * Returns the stored plan for a version. If there is none, returns a plan that moves all local
    * edits to conflict copies.
@@ -38,7 +38,7 @@ record SwitchPlan(long version, Cause cause, boolean treatInstalledFilesAsLocalE
         }
       }
     }
-    return new SwitchPlan(version, Cause.INTERRUPTED, /* treatInstalledFilesAsLocalEdits= */ false);
+    return new SwitchPlan(version, Cause.INTERRUPTED, /* backUpUneditedFiles= */ false);
   }
 
   /**
@@ -53,6 +53,6 @@ record SwitchPlan(long version, Cause cause, boolean treatInstalledFilesAsLocalE
   }
 
   private String encode() {
-    return version + " " + cause.name() + " " + treatInstalledFilesAsLocalEdits + "\n";
+    return version + " " + cause.name() + " " + backUpUneditedFiles + "\n";
   }
 }

@@ -69,7 +69,7 @@ class ConflictCopyReportTest {
   }
 
   @Test
-  void describesUndoneChmodOrDeletionWithoutNamingABackupFile() {
+  void reportMentionsNoConflictCopyForUndoneChmodOrDeletion() {
     DisplacedEdit.Cause cause = DisplacedEdit.Cause.ROLLED_BACK;
     List<DisplacedEdit> undone =
         List.of(

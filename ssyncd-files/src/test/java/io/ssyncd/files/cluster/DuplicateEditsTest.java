@@ -21,7 +21,7 @@ class DuplicateEditsTest {
   private static final List<String> MEMBERS = List.of("a", "b", "c");
 
   @Test
-  void rollbackSavesConflictCopyOnEachMemberThatMadeTheEdit(@TempDir Path directory)
+  void rollbackSavesConflictCopyOnAllMembersWithSameLocalEdit(@TempDir Path directory)
       throws Exception {
     try (FilesCluster cluster = new FilesCluster(directory, false, "a", "b", "c").start()) {
       cluster.editAndPublish("a", "index", "hello");

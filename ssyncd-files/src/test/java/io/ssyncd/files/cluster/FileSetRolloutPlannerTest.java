@@ -95,7 +95,7 @@ class FileSetRolloutPlannerTest {
   }
 
   @Test
-  void dropsVersionAndNamesMemberThatTimedOut() {
+  void abortsRolloutAndReportsWhichMemberTimedOut() {
     FileSetVersionHistory staged = versions(State.STAGED, false);
     setStagingProgress("lb1", FileSetStepProgress.State.READY, "");
     setStagingProgress("lb2", FileSetStepProgress.State.WORKING, "the disk is full");

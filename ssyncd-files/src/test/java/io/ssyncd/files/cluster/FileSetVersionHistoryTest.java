@@ -37,7 +37,7 @@ class FileSetVersionHistoryTest {
 
   /** Moves a new version through the states STAGED, LIVE and PROVEN, and returns its number. */
   private long publishSuccessfulVersion(String tree) {
-    assertThat(apply(stageEntry(table.historyOf("web").newestNumber(), tree)))
+    assertThat(apply(stageEntry(table.historyOf("web").newestVersionNumber(), tree)))
         .isEqualTo(Outcome.APPLIED);
     long number = index;
     assertThat(apply(stateChangeEntry(number, State.LIVE))).isEqualTo(Outcome.APPLIED);
@@ -54,12 +54,12 @@ class FileSetVersionHistoryTest {
     assertThat(staged.number()).isEqualTo(second);
     assertThat(staged.base()).isEqualTo(first);
     assertThat(staged.atMs()).isEqualTo(second * 1000);
-    assertThat(table.historyOf("web").currentNumber()).isEqualTo(first);
+    assertThat(table.historyOf("web").currentVersionNumber()).isEqualTo(first);
 
     apply(stateChangeEntry(second, State.LIVE));
-    assertThat(table.historyOf("web").currentNumber()).isEqualTo(second);
+    assertThat(table.historyOf("web").currentVersionNumber()).isEqualTo(second);
     apply(stateChangeEntry(second, State.BACK));
-    assertThat(table.historyOf("web").currentNumber()).isEqualTo(first);
+    assertThat(table.historyOf("web").currentVersionNumber()).isEqualTo(first);
     assertThat(table.historyOf("web").inProgress()).isNull();
     assertThat(table.historyOf("web").find(second).why()).isEqualTo("why");
     assertThat(changed).hasSize(6).containsOnly("web");
@@ -91,10 +91,10 @@ class FileSetVersionHistoryTest {
     for (String tree : List.of("c", "d", "e")) {
       publishSuccessfulVersion(tree);
     }
-    long current = table.historyOf("web").currentNumber();
+    long current = table.historyOf("web").currentVersionNumber();
     assertThat(apply(again)).isNotEqualTo(Outcome.APPLIED);
     assertThat(apply(stateChangeEntry(first, State.LIVE))).isEqualTo(Outcome.CONFLICT);
-    assertThat(table.historyOf("web").currentNumber()).isEqualTo(current);
+    assertThat(table.historyOf("web").currentVersionNumber()).isEqualTo(current);
   }
 
   @Test
@@ -111,7 +111,7 @@ class FileSetVersionHistoryTest {
       proven.add(publishSuccessfulVersion(tree));
     }
     for (int i = 0; i < 5; i++) {
-      apply(stageEntry(table.historyOf("web").newestNumber(), "bad" + i));
+      apply(stageEntry(table.historyOf("web").newestVersionNumber(), "bad" + i));
       apply(stateChangeEntry(index, State.DROPPED));
     }
     List<FileSetVersion> kept = table.historyOf("web").all();
@@ -127,7 +127,7 @@ class FileSetVersionHistoryTest {
     Random random = new Random(seed);
     FileSetVersionTable other = new FileSetVersionTable(set -> {});
     for (int i = 0; i < 400; i++) {
-      long some = Math.max(0, table.historyOf("web").newestNumber() - random.nextInt(3));
+      long some = Math.max(0, table.historyOf("web").newestVersionNumber() - random.nextInt(3));
       State to = State.values()[random.nextInt(State.values().length)];
       FileSetLogEntry step =
           random.nextBoolean()
@@ -154,7 +154,7 @@ class FileSetVersionHistoryTest {
   }
 
   @Test
-  void rejectsFileSetsBeyondLimit() {
+  void rejectsNewFileSetWhenMaximumCountIsReached() {
     for (int i = 0; i < FileSetVersionTable.MAX_SETS; i++) {
       Hash tree = Hash.of(new byte[] {(byte) i});
       assertThat(apply(new FileSetLogEntry.StageVersion("set" + i, 0, tree, "lb1", "", 1, false)))

@@ -125,7 +125,7 @@ class FileSetsTest {
   }
 
   @Test
-  void publishedVersionGoesLiveEverywhereAndVipHolderReloadsLast() throws Exception {
+  void allBalancersInstallPublishedVersionAndVipHolderReloadsLast() throws Exception {
     cluster = new FilesCluster(directory, false, "a", "b", "c", "w");
     InetAddress vip = InetAddress.getByName("192.0.2.1");
     cluster.nodes.vip = List.of(vip);
@@ -165,7 +165,7 @@ class FileSetsTest {
   }
 
   @Test
-  void versionRefusedByOneMemberGoesLiveNowhere() throws Exception {
+  void noMemberInstallsVersionThatOneMemberRejects() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "hello");
     FileSetVersion bad = cluster.editAndPublish("a", "page", "refuse c");
@@ -232,7 +232,7 @@ class FileSetsTest {
   }
 
   @Test
-  void rollsBackWhenMemberCannotApplyStagedVersion() throws Exception {
+  void rollsBackVersionWhenOneMemberCannotInstallIt() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -507,7 +507,7 @@ class FileSetsTest {
   }
 
   @Test
-  void publishingFilesDoesNotWaitForSessionRestore() throws Exception {
+  void publishesFilesWhileLeaderIsStillRestoringStickySessions() throws Exception {
     CountDownLatch taken = new CountDownLatch(1);
     cluster = new FilesCluster(directory, false, "a", "b", "c");
     cluster.nodes.hosts.get("a").prepare(TestCluster.F1).gate = taken;
@@ -521,7 +521,7 @@ class FileSetsTest {
   }
 
   @Test
-  void autoPublishesEditsAndWarnsIfOnlyOneMemberHoldsVersion() throws Exception {
+  void autoPublishesEditsAndWarnsIfOnlyOneMemberHasTheNewFiles() throws Exception {
     startCluster(true, "a", "b", "w");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
@@ -539,7 +539,7 @@ class FileSetsTest {
   }
 
   @Test
-  void memberRefusingLiveVersionKeepsItsFilesAndReportsWhy() throws Exception {
+  void restartedMemberKeepsOldFilesIfItRejectsCurrentVersion() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -555,7 +555,7 @@ class FileSetsTest {
   }
 
   @Test
-  void restoresOldVersionsAndDryRunChangesNothing() throws Exception {
+  void dryRunChangesNoFilesAndEarlierVersionCanBeRepublished() throws Exception {
     startCluster(false, "a", "b", "c");
     FileSetVersion first = cluster.editAndPublish("a", "index", "one");
     cluster.editAndPublish("a", "index", "two");
@@ -586,7 +586,7 @@ class FileSetsTest {
    * new version.
    */
   @Test
-  void earlierDryRunDoesNotPreventInstallingSameFilesFromPeer() throws Exception {
+  void installsPeersVersionAfterLocalDryRunOfIdenticalFiles() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "one");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -601,7 +601,7 @@ class FileSetsTest {
   }
 
   @Test
-  void restoresLastKnownVersionWithoutQuorum() throws Exception {
+  void memberWithoutQuorumCanRestoreFilesFromLastStoredVersion() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));

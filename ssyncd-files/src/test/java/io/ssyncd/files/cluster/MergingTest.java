@@ -89,7 +89,7 @@ class MergingTest {
   }
 
   @Test
-  void editsOfDifferentFilesAllGoLive() throws Exception {
+  void mergesConcurrentEditsOfDifferentFilesWithoutConflict() throws Exception {
     startCluster(true);
     HOLDERS.forEach(member -> cluster.host(member).edit(member, "of " + member));
     awaitThat(

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class RecentVersionProposalsTest {
   @Test
-  void cancelledPublishRequestStaysCancelledUntilSubmittedAgain() {
+  void remembersWithdrawnProposalUntilSameFilesAreProposedAgain() {
     Hash manifest = Hash.of(new byte[] {1});
     FileSetVersionHistory now =
         FileSetVersionHistory.NONE.apply(

@@ -145,7 +145,7 @@ class CheckTest {
   }
 
   @Test
-  void checkCommandValidatesFilesPublishedFromAnotherDirectory() throws Exception {
+  void publishingFromAnotherDirectoryRunsCheckCommandOnThatDirectory() throws Exception {
     Path from = Files.createDirectory(dir.resolve("from"));
     Files.writeString(from.resolve("a.cfg"), "new");
     two.write("a.cfg", "old");

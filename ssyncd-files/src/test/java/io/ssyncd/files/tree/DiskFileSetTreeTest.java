@@ -122,7 +122,7 @@ class DiskFileSetTreeTest {
 
   /** The version with the first edit goes live after the user has already made a second edit. */
   @Test
-  void publisherKeepsEditMadeWhileItsVersionWasBeingRolledOut() throws Exception {
+  void memberKeepsFileEditMadeWhileItWasPublishing() throws Exception {
     Manifest first = one.write("a", "1").write("b", "1").collect();
     one.write("a", "2");
     one.tree().stage(7, first);
@@ -178,7 +178,7 @@ class DiskFileSetTreeTest {
    * path.
    */
   @Test
-  void doesNotFollowSymlinkWhereVersionHasDirectory() throws Exception {
+  void replacesLocalSymlinkWithDirectoryWithoutFollowingIt() throws Exception {
     Path outside = Files.createDirectory(dir.resolve("outside"));
     Files.writeString(outside.resolve("a.pem"), "not yours");
     one.write("certs/a.pem", "key");
@@ -373,7 +373,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void refusesVersionWithUnknownOwner() throws Exception {
+  void rejectsVersionWhoseFileOwnerDoesNotExistOnThisHost() throws Exception {
     TreeEntry file = one.write("a", "1").collect().entries().get(0);
     TreeEntry unknownOwnerEntry =
         new TreeEntry(

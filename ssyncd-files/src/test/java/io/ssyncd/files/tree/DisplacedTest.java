@@ -192,7 +192,7 @@ class DisplacedTest {
   }
 
   @Test
-  void keepsLatestLocalEditWhenPeerPublishesAnEarlierOne() throws Exception {
+  void keepsLocalEditWhenPeerPublishesEarlierDraftOfSameFile() throws Exception {
     two.write("a", "step 1").tree().recordEditHistory();
     two.write("a", "step 2");
     two.applyVersion(8, one.write("a", "step 1").collect(), one);
@@ -211,7 +211,7 @@ class DisplacedTest {
   }
 
   @Test
-  void pathCreatedOnTwoMembersGetsStricterPermissions() throws Exception {
+  void pathCreatedOnTwoMembersKeepsOnlyPermissionsThatBothGrant() throws Exception {
     Files.setAttribute(two.write("keys/mine", "1").etc.resolve("keys"), "unix:mode", 0700);
     Files.setAttribute(one.write("keys/theirs", "1").etc.resolve("keys"), "unix:mode", 0755);
     Files.setAttribute(two.write("same", "1").etc.resolve("same"), "unix:mode", 0604);
@@ -242,7 +242,7 @@ class DisplacedTest {
   }
 
   @Test
-  void filesOfPartlyAppliedVersionAreNotTreatedAsLocalEdits() throws Exception {
+  void filesLeftByInterruptedInstallAreNotTreatedAsLocalEdits() throws Exception {
     applyVersionAndCrashAt("rename b", one.write("a", "2").write("b", "2").collect());
     two.open(DiskWriteObserver.NONE).installVersion(7, first);
     assertThat(two.read("a")).isEqualTo("1");

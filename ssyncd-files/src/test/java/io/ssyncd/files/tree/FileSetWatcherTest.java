@@ -114,7 +114,7 @@ class FileSetWatcherTest {
   }
 
   @Test
-  void periodicScanDoesNotCauseEarlyPublishing() throws Exception {
+  void publishingWaitsForChangesToSettleEvenAfterPeriodicScan() throws Exception {
     advanceClock(Duration.ofSeconds(60).minus(SETTLE.dividedBy(2)));
     assertThat(watch.isReadyToPublish()).isTrue();
     Files.createFile(dir.resolve("a"));

@@ -56,7 +56,7 @@ class SwitchCrashTest {
 
   /** Otherwise the partly restored files would be published as a local edit. */
   @Test
-  void recoveryFinishesReinstallingCurrentVersionAfterCrash() throws Exception {
+  void finishesRestoringLocallyEditedFilesAfterCrash() throws Exception {
     try (TestHost one = new TestHost(dir)) {
       Manifest first = one.write("a", "1").write("b", "1").collect();
       one.tree().markPublished(7, first);

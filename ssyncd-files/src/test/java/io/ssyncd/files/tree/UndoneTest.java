@@ -83,7 +83,7 @@ class UndoneTest {
   }
 
   @Test
-  void rolledBackChmodAndDeletionAreReportedUntilRepublished() throws Exception {
+  void reportsChmodAndDeletionUndoneByRollbackUntilPublishedAgain() throws Exception {
     chmod(two, "a", 0600);
     StagedTree.deleteAll(two.etc.resolve("d"));
     Manifest edited = two.collect();

@@ -281,7 +281,7 @@ class WithholdingTest {
   }
 
   @Test
-  void reportsRealFileSkippedBecauseItIsNamedLikeVimTempFile() throws Exception {
+  void reportsUserFileThatIsSkippedForHavingVimTempFileName() throws Exception {
     runShell("mkdir -p 4913 ids vim; echo key > 4913/key; echo id > ids/4913; touch vim/4913");
 
     Manifest next = tree.scan(ScanDepth.CHANGED_FILES);
@@ -291,12 +291,12 @@ class WithholdingTest {
         .containsExactlyInAnyOrder(
             new WithheldPath("4913", Cause.RESERVED), new WithheldPath("ids/4913", Cause.RESERVED));
     assertThat(
-            new FileSetExcludeRules(List.of("4913")).isExcludedSolelyForVimTempFileName("ids/4913"))
+            new FileSetExcludeRules(List.of("4913")).isExcludedOnlyAsVimTempFile("ids/4913"))
         .isFalse();
   }
 
   @Test
-  void fileWithUnreplicableNameSurvivesWhenVersionDeletesItsDirectory() throws Exception {
+  void keepsFileWithInvalidNameWhenPeerDeletesItsDirectory() throws Exception {
     runShell("echo mine > \"run/$(printf 'caf\\351')\"; echo mine > \"run/$(printf 'a\\tb')\"");
     StagedTree.deleteAll(other.etc.resolve("run"));
     Manifest next = other.collect();

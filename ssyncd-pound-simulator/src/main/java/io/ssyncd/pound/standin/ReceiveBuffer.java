@@ -153,7 +153,7 @@ final class ReceiveBuffer {
       byte[] content = withContent ? readLengthPrefixed() : null;
       long lastAccess = withContent ? readLittleEndian(8) : 0;
       byte[] text =
-          key.length == 0 ? null : simulateCStringRead(key, content == null ? 0 : content.length);
+          key.length == 0 ? null : simulateReadingAsCString(key, content == null ? 0 : content.length);
       return new Request(
           action,
           listener,
@@ -181,7 +181,7 @@ final class ReceiveBuffer {
     }
   }
 
-  private static byte[] simulateCStringRead(byte[] field, int backendAddressLength) {
+  private static byte[] simulateReadingAsCString(byte[] field, int backendAddressLength) {
     byte[] text = ServiceTable.truncateAtFirstNul(field);
     boolean ended = text.length < field.length;
     return ended || !exactlyFillsMallocBlock(field.length)
@@ -193,8 +193,8 @@ final class ReceiveBuffer {
    * Returns whether a string of this size fills its heap block exactly, leaving no zero byte after
    * it. glibc's malloc allocates blocks of 24 + 16n usable bytes.
    */
-  private static boolean exactlyFillsMallocBlock(int size) {
-    return size >= 24 && size % 16 == 8;
+  private static boolean exactlyFillsMallocBlock(int stringLength) {
+    return stringLength >= 24 && stringLength % 16 == 8;
   }
 
   /**

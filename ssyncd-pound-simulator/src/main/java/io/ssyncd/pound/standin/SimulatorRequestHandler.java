@@ -64,12 +64,12 @@ final class SimulatorRequestHandler {
   }
 
   private void storeSession(Request request, byte[] key) throws PoundCrashException {
-    int listener = idToIndex(request.listener());
+    int listener = toListIndex(request.listener());
     if (!tables.hasListener(listener)) {
       dropped.increment();
       return;
     }
-    ServiceTable service = tables.service(listener, idToIndex(request.service()));
+    ServiceTable service = tables.service(listener, toListIndex(request.service()));
     if (service == null) {
       throw new PoundCrashException(
           "received a WRITE frame for service "
@@ -77,7 +77,7 @@ final class SimulatorRequestHandler {
               + ", which does not exist in listener "
               + listener);
     }
-    int backend = idToIndex(request.backend());
+    int backend = toListIndex(request.backend());
     if (!service.hasBackend(backend)) {
       dropped.increment();
     } else if (service.add(key, backend, request.lastAccess())) {
@@ -88,7 +88,7 @@ final class SimulatorRequestHandler {
   }
 
   /** Converts an id to a list index as Pound does, where a negative id selects index 0. */
-  private static int idToIndex(int id) {
+  private static int toListIndex(int id) {
     return Math.max(0, id);
   }
 

@@ -21,7 +21,7 @@ public enum SimulatorSessionType {
    * Returns whether a pound.cfg {@code Session} block of this type requires an {@code ID}
    * directive.
    */
-  public boolean needsId() {
+  public boolean requiresIdDirective() {
     return this == COOKIE || this == URL || this == HEADER;
   }
 }

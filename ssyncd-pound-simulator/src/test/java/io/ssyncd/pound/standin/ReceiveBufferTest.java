@@ -119,7 +119,7 @@ class ReceiveBufferTest {
   }
 
   @Test
-  void crashesOnTruncatedHeader() {
+  void simulatedPoundCrashesOnTruncatedHeader() {
     assertThatThrownBy(() -> appendAndParse(Arrays.copyOf(WRITE, 3)))
         .isInstanceOf(PoundCrashException.class);
   }
@@ -162,7 +162,7 @@ class ReceiveBufferTest {
   }
 
   @Test
-  void crashesOnBufferOverflow() {
+  void simulatedPoundCrashesOnBufferOverflow() {
     assertThatThrownBy(() -> buffer.append(ByteBuffer.allocate(ReceiveBuffer.CAPACITY + 1)))
         .isInstanceOf(PoundCrashException.class);
   }

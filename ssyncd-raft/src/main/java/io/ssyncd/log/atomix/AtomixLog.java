@@ -268,10 +268,10 @@ public final class AtomixLog implements ReplicatedLog {
   }
 
   @Override
-  public @Nullable Duration sinceLastContact(String other) {
+  public @Nullable Duration timeSinceLastContact(String other) {
     LocalRaftMember member = localMember;
     RaftPeer peer = member == null ? null : member.peers.peer(other);
-    return peer == null ? null : peer.sinceLastResponse();
+    return peer == null ? null : peer.timeSinceLastResponse();
   }
 
   @Override

@@ -62,7 +62,7 @@ final class ClusterStatus {
    */
   LogStatus status() {
     RaftRoleLeaderAndTerm view = raftServer.roleLeaderAndTerm();
-    long appliedIndex = raftServer.appliedIndex(applied.get());
+    long appliedIndex = raftServer.computeAppliedIndex(applied.get());
     return new LogStatus(
         view.role(),
         view.leader(),
@@ -75,7 +75,7 @@ final class ClusterStatus {
   private boolean hasQuorum(RaftRoleLeaderAndTerm raftState) {
     Duration window = config.electionTimeout().multipliedBy(QUORUM_TIMEOUTS);
     String leader = raftState.leader();
-    if (leader == null || !lastContact.hasLeaderCommittedWithin(raftState.term(), maxCommitAge)) {
+    if (leader == null || !lastContact.hasLeaderCommittedEntryWithin(raftState.term(), maxCommitAge)) {
       return false;
     }
     if (raftState.role() != Role.LEADER) {

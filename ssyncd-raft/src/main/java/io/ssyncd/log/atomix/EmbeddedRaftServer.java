@@ -171,7 +171,7 @@ final class EmbeddedRaftServer {
             () -> !membership.includesLocalMember(),
             commitNotifier,
             dependencies.lastContact());
-    protocol.setEligibility(eligibility);
+    protocol.setElectionEligibility(eligibility);
     context.setCommitListener(commitNotifier::onCommit);
     joinState =
         new ClusterJoiner(
@@ -212,7 +212,7 @@ final class EmbeddedRaftServer {
             dependencies.isReachable(),
             () ->
                 eligibility.mayStandForElection()
-                    && dependencies.transport().notAMemberRejectionMessage() == null);
+                    && dependencies.transport().reasonPeerRejectedThisHostAsNonMember() == null);
     CommitIndexAdvancer commits =
         new CommitIndexAdvancer(
             context, dependencies.lastContact(), eligibility.leaderAppenderAccess());
@@ -234,7 +234,7 @@ final class EmbeddedRaftServer {
             .add(
                 "advance the leader's log reader",
                 () -> IdleLogReaderAdvancer.advanceTowardsLogEnd(context))
-            .add("take snapshots", snapshots::finishPendingSnapshotOrStartIfDue)
+            .add("take snapshots", snapshots::finalizeOrStartSnapshotIfNeeded)
             .add("apply membership changes", reconfiguration::advanceReconfigurationIfLeader)
             .add("record acknowledged entries", this::storeAcknowledgedIndexIfFsyncDisabled);
   }
@@ -341,10 +341,10 @@ final class EmbeddedRaftServer {
 
   /**
    * Returns the log index up to which the local state machine is up to date, see {@link
-   * RaftStateReader#appliedIndex}.
+   * RaftStateReader#computeLastAppliedLogIndex}.
    */
-  long appliedIndex(long stateMachineIndex) {
-    return stateReader.appliedIndex(stateMachineIndex);
+  long computeAppliedIndex(long stateMachineIndex) {
+    return stateReader.computeLastAppliedLogIndex(stateMachineIndex);
   }
 
   /** Returns the names of the voting members. */

@@ -50,7 +50,7 @@ final class LeadershipTransfer {
     CompletableFuture<Void> takeover =
         successor.equals(config.member())
             ? member.raftServer.takeOverLeadership()
-            : member.peers.requestTakeover(successor, timeout);
+            : member.peers.askMemberToBecomeLeader(successor, timeout);
     CompletableFuture<Void> elected = new CompletableFuture<>();
     var unused =
         takeover.whenComplete(

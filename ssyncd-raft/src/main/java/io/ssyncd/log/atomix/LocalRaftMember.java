@@ -269,7 +269,7 @@ final class LocalRaftMember {
           + config.self().text()
           + "` on a current member";
     }
-    String refused = transport.notAMemberRejectionMessage();
+    String refused = transport.reasonPeerRejectedThisHostAsNonMember();
     if (refused == null || raftServer.roleLeaderAndTerm().leader() != null) {
       return clusterBootstrap.reasonNotJoinedYet();
     }

@@ -218,7 +218,7 @@ final class MemberChangeClient {
             .raftServer
             .callOnRaftThread(
                 () ->
-                    member.raftServer.changeValidator().isApplied(change)
+                    member.raftServer.changeValidator().hasTakenEffectInRaftConfiguration(change)
                         ? MemberChangeResult.DONE
                         : null)
             .whenComplete(

@@ -208,11 +208,11 @@ public final class Authority {
     } catch (GeneralSecurityException e) {
       throw new IOException("Cannot use Java's key store: " + e.getMessage(), e);
     } finally {
-      delete(directory);
+      deleteDirectoryAndItsFiles(directory);
     }
   }
 
-  private static void delete(Path directory) throws IOException {
+  private static void deleteDirectoryAndItsFiles(Path directory) throws IOException {
     try (var files = Files.list(directory)) {
       for (Path each : files.toList()) {
         Files.delete(each);

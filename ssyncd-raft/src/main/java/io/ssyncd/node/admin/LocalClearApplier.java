@@ -97,7 +97,7 @@ public final class LocalClearApplier implements TableListener {
    * log, which requires one Raft read barrier after startup. Only then does a new command delete
    * records from the local kernel.
    */
-  public boolean isStartupReadBarrierComplete() {
+  public boolean canDistinguishNewFromReplayedCommands() {
     return startupBarrierIndex != Long.MAX_VALUE;
   }
 
@@ -135,7 +135,7 @@ public final class LocalClearApplier implements TableListener {
         purge.deletes().stream()
             .map(delete -> ((Mutation.Delete) delete).key())
             .collect(Collectors.groupingBy(key -> key.scope().kind()));
-    for (LocalFeed local : feeds.openFeedsOfKinds(keys.keySet())) {
+    for (LocalFeed local : feeds.listOpenFeedsOfKinds(keys.keySet())) {
       List<SessionKey> its = keys.getOrDefault(local.feed().kind(), List.of());
       var unused =
           local
@@ -149,7 +149,7 @@ public final class LocalClearApplier implements TableListener {
     Scope scope = clear.scope();
     Set<Scope> scopes = scope == null ? Set.of() : Set.of(scope);
     List<CompletableFuture<SortedMap<Scope, Integer>>> parts = new ArrayList<>();
-    for (LocalFeed local : feeds.openFeedsOfKinds(Set.of(clear.kind()))) {
+    for (LocalFeed local : feeds.listOpenFeedsOfKinds(Set.of(clear.kind()))) {
       if (scope == null || local.feed().covers(scope)) {
         parts.add(
             local

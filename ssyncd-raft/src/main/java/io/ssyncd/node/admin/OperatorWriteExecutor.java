@@ -107,13 +107,13 @@ public final class OperatorWriteExecutor {
 
   private WriteReport executeWriteRequest(WriteReportBuilder reportBuilder)
       throws InterruptedException {
-    List<LocalFeed> targets = selectTargets(reportBuilder);
+    List<LocalFeed> targets = selectFarmsAndTablesToWrite(reportBuilder);
     if (targets.isEmpty()) {
       return reportBuilder.build(Result.REFUSED);
     }
     boolean known =
         reportBuilder.request().lastKnown()
-            ? reportBuilder.validateReplicaAndRecordErrors()
+            ? reportBuilder.checkReplicaIsUsableAndReportProblems()
             : awaitReadBarrier(reportBuilder);
     if (!known) {
       return reportBuilder.build(Result.UNAVAILABLE);
@@ -128,7 +128,7 @@ public final class OperatorWriteExecutor {
     boolean wrote = false;
     for (LocalFeed target : targets) {
       if (mustRefuseWriteWhileIngesting(target, reportBuilder.request())) {
-        reportBuilder.addWriteRefusedDuringIngestError(target.feed());
+        reportBuilder.addErrorThatLeaderIsReplicatingFarm(target.feed());
       } else {
         wrote |= write(target, fence, reportBuilder);
       }
@@ -165,7 +165,7 @@ public final class OperatorWriteExecutor {
     boolean wholeFeeds = scope == null || scope.kind().isProxy();
     return !request.dryRun()
         && wholeFeeds
-        && targets.containsAll(feeds.openFeedsOfKinds(config.promotion().write()));
+        && targets.containsAll(feeds.listOpenFeedsOfKinds(config.promotion().write()));
   }
 
   private WriteOrder.Fence abortConditionFor(WriteRequest request) {
@@ -184,7 +184,7 @@ public final class OperatorWriteExecutor {
    * Returns the farms and record kinds to write, in the order in which a new leader would restore
    * them. Adds an error to the report if there are none.
    */
-  private List<LocalFeed> selectTargets(WriteReportBuilder reportBuilder) {
+  private List<LocalFeed> selectFarmsAndTablesToWrite(WriteReportBuilder reportBuilder) {
     WriteRequest request = reportBuilder.request();
     Scope scope = request.scope();
     if (config.witness()) {

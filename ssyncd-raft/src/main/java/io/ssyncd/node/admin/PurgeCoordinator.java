@@ -94,7 +94,7 @@ public final class PurgeCoordinator {
             "Cannot purge while a snapshot restore is unfinished. Complete the restore, or run"
                 + " ssyncdctl snapshot abandon.");
       }
-      SortedMap<Scope, List<Mutation>> found = findDeletions(filter);
+      SortedMap<Scope, List<Mutation>> found = createDeletesForMatchingRecords(filter);
       SortedMap<Scope, Integer> counts = new TreeMap<>();
       found.forEach((scope, deletes) -> counts.put(scope, deletes.size()));
       if (dryRun) {
@@ -102,7 +102,7 @@ public final class PurgeCoordinator {
       }
       // Commit the time of the purge before the deletions. In the opposite order, a retry after a
       // failure would find no matching records and so would never store the time.
-      commitPurgeTimestampPerScope(found);
+      commitPurgeTimeForEachFarmOrTable(found);
       long end = commitDeletionsAndFillLogSegment(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
       return awaitCompaction(counts, end);
@@ -111,7 +111,7 @@ public final class PurgeCoordinator {
     }
   }
 
-  private SortedMap<Scope, List<Mutation>> findDeletions(Predicate<SessionRecord> filter)
+  private SortedMap<Scope, List<Mutation>> createDeletesForMatchingRecords(Predicate<SessionRecord> filter)
       throws LogUnavailableException, InterruptedException {
     proposer.awaitReadBarrier();
     SortedMap<Scope, List<Mutation>> found = new TreeMap<>();
@@ -135,7 +135,7 @@ public final class PurgeCoordinator {
    * the purged records that remain in Pound or the kernel are older than this time, and so are not
    * replicated again, even after a restart.
    */
-  private void commitPurgeTimestampPerScope(SortedMap<Scope, List<Mutation>> deletionsByScope)
+  private void commitPurgeTimeForEachFarmOrTable(SortedMap<Scope, List<Mutation>> deletionsByScope)
       throws LogUnavailableException, InterruptedException {
     for (Scope scope : deletionsByScope.keySet()) {
       DropWatermark.ClearOrPurgeTarget target =

@@ -37,9 +37,9 @@ public final class RecordImportFactory {
     CompletableFuture<RecordImport> opened = new CompletableFuture<>();
     loop.execute(
         () -> {
-          LeaderFeeds leading = promotion.sourcesAndSinksOfCurrentTerm();
+          LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
           if (leading == null) {
-            opened.completeExceptionally(new LogUnavailableException(describeRefusal()));
+            opened.completeExceptionally(new LogUnavailableException(explainWhyImportIsRefused()));
           } else {
             opened.complete(leading.openImport(name, table));
           }
@@ -47,7 +47,7 @@ public final class RecordImportFactory {
     return opened;
   }
 
-  private String describeRefusal() {
+  private String explainWhyImportIsRefused() {
     String leader = raft.status().leader();
     if (member.equals(leader)) {
       return member + " was just elected and has not caught up yet. Retry shortly.";

@@ -75,14 +75,14 @@ final class WriteReportBuilder {
    * <p>Both can happen after a start without a quorum, because the member can then load only its
    * snapshot.
    */
-  boolean validateReplicaAndRecordErrors() {
+  boolean checkReplicaIsUsableAndReportProblems() {
     if (table.appliedIndex() == 0) {
       addError(
           "no records were written, because the local replica is empty: this member has no snapshot"
               + " and has had no quorum since it started");
       return false;
     }
-    if (isReplicaOlderThanBeforeRestart()) {
+    if (isReplicaBehindPreRestartLogIndex()) {
       addError(
           "the local replica is out of date: it is at log entry "
               + table.appliedIndex()
@@ -93,13 +93,13 @@ final class WriteReportBuilder {
     return true;
   }
 
-  private boolean isReplicaOlderThanBeforeRestart() {
+  private boolean isReplicaBehindPreRestartLogIndex() {
     return table.appliedIndex() < freshness.lastUpToDateIndex();
   }
 
   private long replicaAgeMs() {
     long known = freshness.millisSinceLastUpToDate();
-    long snapshotAtMs = isReplicaOlderThanBeforeRestart() ? raft.figures().snapshotAtMs() : 0;
+    long snapshotAtMs = isReplicaBehindPreRestartLogIndex() ? raft.figures().snapshotAtMs() : 0;
     return snapshotAtMs == 0 ? known : Math.max(known, System.currentTimeMillis() - snapshotAtMs);
   }
 
@@ -125,7 +125,7 @@ final class WriteReportBuilder {
    * Adds an error that says that the write was refused because this leader is currently replicating
    * new sessions from the farm's Pound.
    */
-  void addWriteRefusedDuringIngestError(Feed feed) {
+  void addErrorThatLeaderIsReplicatingFarm(Feed feed) {
     errors.add(
         feed
             + ": the write was refused, because this leader is replicating new sessions from the"

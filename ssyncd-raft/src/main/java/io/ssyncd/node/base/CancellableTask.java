@@ -96,7 +96,7 @@ public final class CancellableTask<T> implements Runnable {
         value = work.call();
       } finally {
         cpuNanos = threadCpuNanos() - before;
-        releaseThreadAndClearInterrupt();
+        detachFromThreadAndClearInterruptFlag();
       }
       completion.complete(value);
     } catch (Exception | Error e) {
@@ -115,7 +115,7 @@ public final class CancellableTask<T> implements Runnable {
    * Clears the thread's interrupt flag, so that a late cancellation does not interrupt the next
    * task.
    */
-  private synchronized void releaseThreadAndClearInterrupt() {
+  private synchronized void detachFromThreadAndClearInterruptFlag() {
     runner = null;
     boolean unused = Thread.interrupted();
   }

@@ -27,12 +27,12 @@ public final class ReplicaFreshness {
   /**
    * Marks the replica as up to date if there is a quorum and all committed entries are applied.
    *
-   * @param stateMachineIndex the last log index applied to the replicated state
+   * @param lastAppliedIndex the last log index applied to the replicated state
    */
-  public void recordIfUpToDate(LogStatus status, long stateMachineIndex) {
+  public void markUpToDateIfCaughtUpWithQuorum(LogStatus status, long lastAppliedIndex) {
     if (status.quorum() && status.appliedIndex() >= status.commitIndex()) {
       upToDateAtMs = System.currentTimeMillis();
-      index = stateMachineIndex;
+      index = lastAppliedIndex;
     }
   }
 

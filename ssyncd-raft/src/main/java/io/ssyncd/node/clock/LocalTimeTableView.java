@@ -55,14 +55,14 @@ public final class LocalTimeTableView implements TableView {
     OptionalLong at = table.clearedOrPurgedAtMs(scope);
     return at.isEmpty() || scope.kind().isProxy()
         ? at
-        : OptionalLong.of(at.getAsLong() + aheadOfClusterTimeMs(scope.kind()));
+        : OptionalLong.of(at.getAsLong() + timestampOffsetFromClusterTimeMs(scope.kind()));
   }
 
   /**
    * Returns how far this host's timestamps for a record kind are ahead of cluster time, which is
    * the median of all members' clocks.
    */
-  private long aheadOfClusterTimeMs(Kind kind) {
+  private long timestampOffsetFromClusterTimeMs(Kind kind) {
     long aheadOfMedianMs =
         clock.aheadOfClusterTimeMillis()
             + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);

@@ -61,6 +61,6 @@ final class PeerClocks {
         aheadOfMonotonicMs.put(member.name(), offset.ahead().toMillis() + own.getAsLong());
       }
     }
-    clock.setPeerClocks(aheadOfMonotonicMs.values());
+    clock.setPeerClockOffsets(aheadOfMonotonicMs.values());
   }
 }

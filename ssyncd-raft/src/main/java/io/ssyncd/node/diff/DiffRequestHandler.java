@@ -57,7 +57,7 @@ final class DiffRequestHandler {
    */
   byte[] handle(DiffRequest request) throws IOException {
     if (request instanceof DiffRequest.PrepareComparison) {
-      return statusResponse(tables.tryScheduleStateCopy(request.comparisonId()) ? OK : BUSY);
+      return statusResponse(tables.tryRegisterComparison(request.comparisonId()) ? OK : BUSY);
     }
     if (request instanceof DiffRequest.EndComparison) {
       tables.releaseComparison(request.comparisonId());

@@ -37,7 +37,7 @@ final class FrozenTableRegistry implements TableListener {
    * Registers a comparison with another member. The replicated state is copied when the log entry
    * with this request ID is applied. Returns false if too many comparisons are registered.
    */
-  synchronized boolean tryScheduleStateCopy(UUID comparisonId) {
+  synchronized boolean tryRegisterComparison(UUID comparisonId) {
     releaseExpiredComparisons();
     if (!comparisons.containsKey(comparisonId) && comparisons.size() == MAX_COMPARISONS) {
       return false;
@@ -85,11 +85,11 @@ final class FrozenTableRegistry implements TableListener {
     }
     PendingComparison known = comparisons.get(mark.request());
     if (known != null && known.frozen == null) {
-      known.frozen = new FrozenTable(table.copy(), describeReplicationMetadata());
+      known.frozen = new FrozenTable(table.copy(), describeLeaderAndReplicationState());
     }
   }
 
-  private String describeReplicationMetadata() {
+  private String describeLeaderAndReplicationState() {
     return "epoch "
         + table.epoch()
         + ", ingester "

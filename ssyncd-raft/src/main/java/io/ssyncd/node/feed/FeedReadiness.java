@@ -115,7 +115,7 @@ public final class FeedReadiness {
       Readiness omitted =
           replicatedRecordCount == 0
               ? Readiness.READY
-              : createReadinessForIntendedLimitation(
+              : createNotReadyByConfiguration(
                   Impact.STATE_LOST,
                   "the promotion.write setting excludes this record kind, so a failover would not"
                       + " restore its records",
@@ -141,7 +141,7 @@ public final class FeedReadiness {
   }
 
   private void trackProxyState(RoleAndSettings roleAndSettings, boolean connected, long nowNanos) {
-    long seen = local.source().clientChangeCount();
+    long seen = local.source().recordChangesCausedByClients();
     if (seen != traffic) {
       traffic = seen;
       trafficNanos = nowNanos;
@@ -164,7 +164,7 @@ public final class FeedReadiness {
     } else if (nowNanos - idleSinceNanos >= MIN_STANDBY_UPTIME.toNanos()) {
       ranOnStandby = true;
       if (!roleAndSettings.vipFollowsLeader()) {
-        roleAndSettings.marker().markProxiesRunOnStandby();
+        roleAndSettings.marker().rememberThatProxiesRunOnStandby();
       }
     }
   }
@@ -186,7 +186,7 @@ public final class FeedReadiness {
             || ranOnStandby
             || (roleAndSettings.standbySyncEnabled()
                 && (roleAndSettings.vipFollowsLeader()
-                    || roleAndSettings.marker().doProxiesRunOnStandby()));
+                    || roleAndSettings.marker().areProxiesExpectedToRunOnStandby()));
     boolean startsOnPromotion = !expected;
     return startsOnPromotion && local.source().isUnreachable()
         ? Readiness.unavailable(
@@ -240,7 +240,7 @@ public final class FeedReadiness {
       backlog.markAllRecordsUnwritten();
       return replicatedRecordCount == 0
           ? Readiness.READY
-          : createReadinessForIntendedLimitation(
+          : createNotReadyByConfiguration(
               Impact.DELAY,
               "standby sync is off, so records are restored only during a failover",
               replicatedRecordCount);
@@ -248,7 +248,7 @@ public final class FeedReadiness {
     if (local.sink().isProxyEmptyAfterRestart() && !backlog.isWriting()) {
       backlog.markAllRecordsUnwritten();
     } else if (roleAndSettings.isLeader()
-        && !local.health().isPromotionWriteRunningOrLastWriteFailed()) {
+        && !local.health().isRestoringOrHasLastWriteFailed()) {
       backlog.markUpToDate();
     }
     OptionalLong left =
@@ -259,7 +259,7 @@ public final class FeedReadiness {
     return current || writtenAsLeader ? readiness : readiness.asIntendedByOperator();
   }
 
-  private Readiness createReadinessForIntendedLimitation(
+  private Readiness createNotReadyByConfiguration(
       Impact impact, String reason, long unwrittenRecordCount) {
     Duration estimate =
         impact == Impact.DELAY

@@ -65,8 +65,8 @@ public final class FeedSink {
    * Returns how many replicated records belong in this sink, given the record count of each farm,
    * table and map.
    */
-  public long countRecordsForThisSink(Map<Scope, Integer> recordCountsByScope) {
-    return recordCountsByScope.entrySet().stream()
+  public long countRecordsDestinedForThisSink(Map<Scope, Integer> recordCountsByFarmOrTable) {
+    return recordCountsByFarmOrTable.entrySet().stream()
         .filter(each -> writesRecordsOf(each.getKey()))
         .mapToLong(Map.Entry::getValue)
         .sum();
@@ -111,10 +111,10 @@ public final class FeedSink {
    * restoring its records.
    */
   @Nullable String describeMissingRecords(TableView table) {
-    if (!health.isPromotionWriteRunningOrLastWriteFailed()) {
+    if (!health.isRestoringOrHasLastWriteFailed()) {
       return null;
     }
-    long all = countRecordsForThisSink(table.counts());
+    long all = countRecordsDestinedForThisSink(table.counts());
     OptionalLong left = endpoint.queryOrFallback(end -> end.sink().left(), OptionalLong.empty());
     String count = left.isPresent() ? left.getAsLong() + " of " + all : "up to " + all;
     return feed + " is missing " + count + " records";

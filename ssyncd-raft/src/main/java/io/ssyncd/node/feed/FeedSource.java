@@ -120,12 +120,12 @@ public final class FeedSource {
    * Returns the number of record changes seen in the local Pound or kernel, including changes that
    * no client caused.
    */
-  long eventCount() {
+  long totalRecordChangeCount() {
     return status().events();
   }
 
   /** Returns the number of changes that clients have caused so far, or 0 if that is unknown. */
-  long clientChangeCount() {
+  long recordChangesCausedByClients() {
     return endpoint.queryOrFallback(end -> end.source().traffic(), 0L);
   }
 }

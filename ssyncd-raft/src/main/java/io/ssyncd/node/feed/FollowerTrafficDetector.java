@@ -61,7 +61,7 @@ public final class FollowerTrafficDetector {
     for (LocalFeed local : feeds) {
       TrafficSample its = local.feed().kind().isProxy() ? takeSample(local) : null;
       if (its != null && its.consecutiveWindowsWithTraffic() >= WINDOWS) {
-        (local.standbyController().isForwarding() ? merged : lost).add(local.feed().name());
+        (local.standbyForwardingSwitch().isForwarding() ? merged : lost).add(local.feed().name());
       }
     }
     warning =
@@ -69,12 +69,12 @@ public final class FollowerTrafficDetector {
             ? null
             : WarningCatalogue.FOLLOWER_TRAFFIC.createWarning(
                 "Clients are using this member's Pound, but another member is the leader."
-                    + describeSessionReplication(merged, "are being forwarded to the leader")
-                    + describeSessionReplication(lost, "are not being replicated")
+                    + formatSentenceAboutSessionsOfFarms(merged, "are being forwarded to the leader")
+                    + formatSentenceAboutSessionsOfFarms(lost, "are not being replicated")
                     + " Check which host holds the VIP.");
   }
 
-  private static String describeSessionReplication(
+  private static String formatSentenceAboutSessionsOfFarms(
       TreeSet<String> farms, String replicationStatus) {
     return farms.isEmpty()
         ? ""
@@ -85,9 +85,9 @@ public final class FollowerTrafficDetector {
     // A follower that can forward sessions to the leader keeps writing to Pound while clients use
     // it. Those writes cause session events too, so such a follower counts only the events that
     // clients cause.
-    boolean standby = localFeed.standbyController().canForwardToLeader();
+    boolean standby = localFeed.standbyForwardingSwitch().canForwardToLeader();
     long events =
-        standby ? localFeed.source().clientChangeCount() : localFeed.source().eventCount();
+        standby ? localFeed.source().recordChangesCausedByClients() : localFeed.source().totalRecordChangeCount();
     TrafficSample before = samples.get(localFeed.feed());
     TrafficSample now = new TrafficSample(events, 0);
     if (before != null

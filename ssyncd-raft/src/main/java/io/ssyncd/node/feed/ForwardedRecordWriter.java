@@ -66,13 +66,13 @@ final class ForwardedRecordWriter {
       BooleanSupplier initialWriteDone) {
     this.local = local;
     this.throttle =
-        new ForwardedSessionWriteThrottle(local.source().clientChangeCount(), System.nanoTime());
+        new ForwardedSessionWriteThrottle(local.source().recordChangesCausedByClients(), System.nanoTime());
     this.leaderTerm = leaderTerm;
     this.table = table;
     this.loop = loop;
     this.retry = retry;
     this.initialWriteDone = initialWriteDone;
-    local.standbyController().setForwardedRecordBacklogSupplier(this::countUnwrittenRecords);
+    local.standbyForwardingSwitch().setForwardedRecordBacklogSupplier(this::countUnwrittenRecords);
   }
 
   /**
@@ -140,9 +140,9 @@ final class ForwardedRecordWriter {
    */
   private boolean isThrottled() {
     return local.feed().kind().isProxy()
-        && !local.standbyController().isVipLocationKnown()
+        && !local.standbyForwardingSwitch().isVipLocationKnown()
         && !isFull()
-        && !throttle.mayWriteNow(local.source().clientChangeCount(), System.nanoTime());
+        && !throttle.mayWriteNow(local.source().recordChangesCausedByClients(), System.nanoTime());
   }
 
   private void retryThrottledWrite() {
@@ -164,7 +164,7 @@ final class ForwardedRecordWriter {
 
   private WriteOrder writeOrderFor(Set<SessionKey> keys) {
     Set<Scope> scopes = keys.stream().map(SessionKey::scope).collect(Collectors.toSet());
-    return WriteOrder.ofStandbySyncToLiveProxy(table, scopes, leaderTerm);
+    return WriteOrder.ofStandbySyncToProxyWithClients(table, scopes, leaderTerm);
   }
 
   /**

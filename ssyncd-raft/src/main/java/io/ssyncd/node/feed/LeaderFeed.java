@@ -113,7 +113,7 @@ public final class LeaderFeed {
             local.counters(),
             ingest::onChangesQueued,
             () -> loop.execute(this::onProxyRestarted),
-            ingest::doAllMembersSupportLabels);
+            ingest::doAllMembersSupportPoundServiceLabels);
     this.rebase = rebase;
     this.merged =
         new ForwardedRecordWriter(
@@ -123,7 +123,7 @@ public final class LeaderFeed {
             loop,
             new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax()),
             this::areRecordsRestored);
-    intake.setUncommittedRecordHandler(local.standbyController()::requeue);
+    intake.setUncommittedRecordHandler(local.standbyForwardingSwitch()::requeue);
     ingest.add(intake);
   }
 
@@ -131,7 +131,7 @@ public final class LeaderFeed {
     return local.feed();
   }
 
-  FeedIntake ingestQueue() {
+  FeedIntake pendingChangeQueue() {
     return intake;
   }
 

@@ -141,7 +141,7 @@ public final class LeaderFeeds {
   /** Requests a full resync from the source whose ingest queue has drained after an overflow. */
   public void resyncAfterQueueOverflow(FeedIntake intake) {
     for (LeaderFeed feed : feeds.values()) {
-      if (feed.ingestQueue().equals(intake)) {
+      if (feed.pendingChangeQueue().equals(intake)) {
         feed.resync();
       }
     }
@@ -152,10 +152,10 @@ public final class LeaderFeeds {
    * reached its maximum record count. Does nothing until the count has fallen clearly below that
    * maximum.
    */
-  public void resyncRejectedRecords(TableLimits limits) {
+  public void resyncIfRecordCountFellBelowLimit(TableLimits limits) {
     for (LeaderFeed feed : feeds.values()) {
-      if (limits.isBelowLowWatermark(feed.feed().kind())
-          && feed.ingestQueue().wasRecordLimitHitSinceLastCall()) {
+      if (limits.isRecordCountSafelyBelowLimit(feed.feed().kind())
+          && feed.pendingChangeQueue().wasRecordLimitHitSinceLastCall()) {
         feed.resync();
       }
     }
@@ -201,7 +201,7 @@ public final class LeaderFeeds {
   public CompletableFuture<Void> whenPendingChangesCommitted() {
     return CompletableFuture.allOf(
         feeds.values().stream()
-            .map(feed -> ingest.whenDrained(feed.ingestQueue()))
+            .map(feed -> ingest.whenDrained(feed.pendingChangeQueue()))
             .toArray(CompletableFuture[]::new));
   }
 

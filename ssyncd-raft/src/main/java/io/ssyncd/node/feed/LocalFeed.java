@@ -119,7 +119,7 @@ public final class LocalFeed {
     return backlog;
   }
 
-  public StandbyForwardingSwitch standbyController() {
+  public StandbyForwardingSwitch standbyForwardingSwitch() {
     return standby;
   }
 

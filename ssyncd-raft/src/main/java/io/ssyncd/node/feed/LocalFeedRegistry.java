@@ -151,7 +151,7 @@ public final class LocalFeedRegistry implements HostRecords {
    * Returns the farms, and groups of tables or maps, that have one of the given record kinds and
    * whose endpoint is open. The result follows the order of {@code kinds}.
    */
-  public List<LocalFeed> openFeedsOfKinds(Collection<Kind> kinds) {
+  public List<LocalFeed> listOpenFeedsOfKinds(Collection<Kind> kinds) {
     return kinds.stream()
         .flatMap(kind -> publishedFeeds.stream().filter(local -> local.feed().kind() == kind))
         .filter(LocalFeed::isOpen)
@@ -310,7 +310,7 @@ public final class LocalFeedRegistry implements HostRecords {
    * Returns whether this member, as a new leader, would restore the records of a farm, table or
    * map, either directly or converted to another record kind. Thread-safe.
    */
-  boolean isWrittenOnPromotion(Scope scope) {
+  boolean isRestoredWhenMemberBecomesLeader(Scope scope) {
     LocalFeed own = byFeed.get(Feed.of(scope));
     return own != null && own.isOpen() && promotionKinds.contains(scope.kind())
         || isRestoredAsDifferentRecordKind(scope);

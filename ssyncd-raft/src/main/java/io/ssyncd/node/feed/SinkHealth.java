@@ -262,7 +262,7 @@ public final class SinkHealth {
    * Returns whether this member, as a new leader, is still restoring its records, or whether the
    * last write failed.
    */
-  synchronized boolean isPromotionWriteRunningOrLastWriteFailed() {
+  synchronized boolean isRestoringOrHasLastWriteFailed() {
     return state == SinkState.WRITING || state == SinkState.FAILED;
   }
 

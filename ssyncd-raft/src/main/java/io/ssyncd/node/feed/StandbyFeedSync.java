@@ -155,7 +155,7 @@ final class StandbyFeedSync {
     lastFullSyncNanos = scopes.isEmpty() ? System.nanoTime() : lastFullSyncNanos;
     WriteOrder order =
         proxyMayHaveClients
-            ? WriteOrder.ofStandbySyncToLiveProxy(table, scopes, abortCheck)
+            ? WriteOrder.ofStandbySyncToProxyWithClients(table, scopes, abortCheck)
             : WriteOrder.ofStandbySync(table, scopes, abortCheck);
     CancellableTask<List<ScopeReport>> now =
         local.writer().write(order, FeedWriter.WriteTrigger.STANDBY_SYNC);

@@ -32,7 +32,7 @@ public final class StandbyProxyMarker {
     this.set = Files.exists(file);
   }
 
-  boolean doProxiesRunOnStandby() {
+  boolean areProxiesExpectedToRunOnStandby() {
     return set;
   }
 
@@ -40,7 +40,7 @@ public final class StandbyProxyMarker {
    * Records that this host's proxies also run while the host is a standby, and writes the marker
    * file asynchronously. Called on the node thread.
    */
-  void markProxiesRunOnStandby() {
+  void rememberThatProxiesRunOnStandby() {
     if (!set) {
       set = true;
       writer.execute(this::writeMarkerFile);

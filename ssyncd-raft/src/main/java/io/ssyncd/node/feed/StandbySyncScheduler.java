@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>During a write, a proxy may fail to report the sessions that its clients create. A proxy with
  * client traffic is therefore written only if ssyncd can recover those sessions afterwards; see
- * {@link WriteOrder#ofStandbySyncToLiveProxy}.
+ * {@link WriteOrder#ofStandbySyncToProxyWithClients}.
  *
  * <p>Confined to the node thread, except for {@link #stopUnlessFollower}, the status getters and
  * the {@link TableListener} methods. The listener methods must receive every log entry.
@@ -111,12 +111,12 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   /** Applies reloaded standby sync settings. */
-  public void reconfigure(NodeConfig.Materialise next) {
-    if (next.cpuPercent() != config.cpuPercent()) {
-      budget = new CpuBudget(next.cpuPercent());
+  public void reconfigure(NodeConfig.Materialise newSettings) {
+    if (newSettings.cpuPercent() != config.cpuPercent()) {
+      budget = new CpuBudget(newSettings.cpuPercent());
     }
-    config = next;
-    if (next.isNone()) {
+    config = newSettings;
+    if (newSettings.isNone()) {
       feedSyncs.values().forEach(StandbyFeedSync::cancelWrite);
       feedSyncs.clear();
     }
@@ -145,11 +145,11 @@ public final class StandbySyncScheduler implements TableListener {
       }
       return;
     }
-    updateSynchronisedFeeds();
+    updateListOfFarmsAndTablesToSync();
     for (StandbyFeedSync feed : feedSyncs.values()) {
       LocalFeed local = feed.localFeed();
       String serving = explainWhyProxyMayHaveClients(feed, now);
-      String why = local.standbyController().canForwardToLeader() ? null : serving;
+      String why = local.standbyForwardingSwitch().canForwardToLeader() ? null : serving;
       feed.setPauseReason(why);
       if (why != null) {
         // Writes are paused, so clear the warning about an earlier failed write. A separate warning
@@ -167,7 +167,7 @@ public final class StandbySyncScheduler implements TableListener {
    * Updates the set of farms and record kinds that this follower writes to Pound or the kernel. The
    * first write of a newly added one covers all its records.
    */
-  private void updateSynchronisedFeeds() {
+  private void updateListOfFarmsAndTablesToSync() {
     List<LocalFeed> open =
         feeds.activeFeeds().stream()
             .filter(local -> local.isOpen() && config.keeps(local.feed()))
@@ -189,7 +189,7 @@ public final class StandbySyncScheduler implements TableListener {
     }
     boolean busy =
         feed.hasRecentTraffic(
-            feed.localFeed().source().clientChangeCount(), nowNanos, SERVING_GRACE_PERIOD);
+            feed.localFeed().source().recordChangesCausedByClients(), nowNanos, SERVING_GRACE_PERIOD);
     VipWatch where = vip.get();
     if (where.holdsVip()) {
       return "this host holds the VIP";
@@ -239,7 +239,7 @@ public final class StandbySyncScheduler implements TableListener {
     StandbySyncAbortCheck(StandbyFeedSync feed, boolean serving) {
       this.serving = serving;
       this.feed = feed;
-      this.trafficAtStart = feed.localFeed().source().clientChangeCount();
+      this.trafficAtStart = feed.localFeed().source().recordChangesCausedByClients();
     }
 
     @Override
@@ -256,7 +256,7 @@ public final class StandbySyncScheduler implements TableListener {
 
     private boolean hasProxyReceivedTrafficDuringWrite() {
       return feed.feed().kind().isProxy()
-          && feed.localFeed().source().clientChangeCount() != trafficAtStart;
+          && feed.localFeed().source().recordChangesCausedByClients() != trafficAtStart;
     }
   }
 

@@ -64,7 +64,7 @@ public final class UnrestorableRecordsCheck {
         .counts()
         .forEach(
             (scope, count) -> {
-              if (!feeds.isWrittenOnPromotion(scope)) {
+              if (!feeds.isRestoredWhenMemberBecomesLeader(scope)) {
                 left.merge(Feed.of(scope), count, Integer::sum);
               }
             });

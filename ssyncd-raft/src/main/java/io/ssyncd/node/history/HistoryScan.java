@@ -101,7 +101,7 @@ final class HistoryScan {
   }
 
   private void processBatch(long index, long atMs, Entry.Batch batch) {
-    if (replayFilter.discardAssumedLeaderIfDisproved(batch)) {
+    if (replayFilter.forgetAssumedLeaderIfBatchContradictsIt(batch)) {
       resetHistories();
     }
     if (!replayFilter.acceptIfNextInSequence(batch)) {
@@ -147,7 +147,7 @@ final class HistoryScan {
         (key, history) -> {
           Scope its = key.scope();
           if (its.kind() == kind && (scope == null || scope.equals(its))) {
-            history.addChangeAffectingAllKeys(
+            history.addClearOrSnapshotRestore(
                 new RecordChange(index, atMs, RecordChange.What.CLEAR, null));
           }
         });
@@ -195,7 +195,7 @@ final class HistoryScan {
         (key, history) -> {
           SessionRecord saved = restoredRecords.get(key);
           if (saved != null || history.currentValue() != null) {
-            history.addChangeAffectingAllKeys(
+            history.addClearOrSnapshotRestore(
                 new RecordChange(index, atMs, RecordChange.What.RESTORED, saved));
           }
         });

@@ -37,7 +37,7 @@ final class LogReplayFilter {
    */
   boolean acceptIfNextInSequence(Entry.Batch batch) {
     if (!epochAssumed && epoch == 0) {
-      return assumeLeaderFromFirstBatch(batch);
+      return assumeProposerOfBatchIsLeader(batch);
     }
     boolean inTurn =
         batch.epoch() == epoch
@@ -56,7 +56,7 @@ final class LogReplayFilter {
    *
    * @return true if the assumption was discarded
    */
-  boolean discardAssumedLeaderIfDisproved(Entry.Batch batch) {
+  boolean forgetAssumedLeaderIfBatchContradictsIt(Entry.Batch batch) {
     boolean refuted = epochAssumed && batch.epoch() > epoch && batch.epoch() < firstLogIndex;
     if (refuted) {
       epoch = 0;
@@ -65,7 +65,7 @@ final class LogReplayFilter {
     return refuted;
   }
 
-  private boolean assumeLeaderFromFirstBatch(Entry.Batch batch) {
+  private boolean assumeProposerOfBatchIsLeader(Entry.Batch batch) {
     epochAssumed = true;
     epoch = batch.epoch();
     sequence = batch.sequence();

@@ -36,7 +36,7 @@ public final class ForwardedRecordMerger {
             new FeedCounters(),
             ingest::onChangesQueued,
             () -> {},
-            ingest::doAllMembersSupportLabels);
+            ingest::doAllMembersSupportPoundServiceLabels);
     intake.setAdmissionFilter(record -> shouldMerge(record, localTimeTable, aliases));
     ingest.addWithPriority(intake);
   }
@@ -45,10 +45,10 @@ public final class ForwardedRecordMerger {
    * Returns whether a forwarded record is newer than the replicated one. Returns false for a record
    * that an operator has cleared or purged since its last use.
    */
-  private static boolean shouldMerge(SessionRecord record, TableView table, HostRecords aliases) {
+  private static boolean shouldMerge(SessionRecord record, TableView table, HostRecords keyAliasLookup) {
     SessionRecord held = table.get(record.key());
     if (held == null) {
-      held = aliases.other(record.key(), table);
+      held = keyAliasLookup.other(record.key(), table);
     }
     return held == null
         ? !table.wasLastUsedBeforeClearOrPurge(record)
@@ -74,6 +74,6 @@ public final class ForwardedRecordMerger {
 
   private boolean isSupportedByAllMembers(SessionRecord record) {
     return ingest.isSupportedByAllMembers(record.key().kind())
-        && (!record.key().isLabelled() || ingest.doAllMembersSupportLabels());
+        && (!record.key().isLabelled() || ingest.doAllMembersSupportPoundServiceLabels());
   }
 }

@@ -32,7 +32,7 @@ public final class ImportIntake extends RecordImport {
             counters,
             ingest::onChangesQueued,
             () -> {},
-            ingest::doAllMembersSupportLabels);
+            ingest::doAllMembersSupportPoundServiceLabels);
     ingest.add(intake);
   }
 

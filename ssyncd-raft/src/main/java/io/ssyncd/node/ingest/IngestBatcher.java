@@ -135,7 +135,7 @@ public final class IngestBatcher {
    * Returns whether all members can read session keys that name a Pound service by a stable ID
    * (label) instead of by its position in pound.cfg. Thread-safe.
    */
-  public boolean doAllMembersSupportLabels() {
+  public boolean doAllMembersSupportPoundServiceLabels() {
     return gate.mayPropose(UpgradeGate.LABELS);
   }
 

@@ -61,7 +61,7 @@ public record HandoverPrecheck(
         target.get().holdsVip() || (self.equals(name) && hasClients.getAsBoolean());
     // Refuse a target that is less ready than the leader. Make an exception if the target already
     // receives the client traffic and the VIP is not configured to follow the leader.
-    if (MemberReadinessRanking.isTargetWorseThanLeader(targetReadiness, leaderReadiness)
+    if (MemberReadinessRanking.isSuccessorWorseThanLeader(targetReadiness, leaderReadiness)
         && (vipFollowsLeader || !targetHasClients)) {
       return new TransferCheck(
           name,

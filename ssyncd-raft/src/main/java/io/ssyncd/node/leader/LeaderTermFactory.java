@@ -80,7 +80,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
   }
 
   @Override
-  public LeaderFeeds createSourcesAndSinks(LeaderTerm leaderTerm, Promotion promotion) {
+  public LeaderFeeds createLeaderFeeds(LeaderTerm leaderTerm, Promotion promotion) {
     feeds.openStartedAndCloseStoppedFeeds();
     IngestBatcher ingest =
         new IngestBatcher(
@@ -93,7 +93,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
             tuning,
             ingested,
             why -> loop.execute(() -> promotion.onIngestFailed(leaderTerm, why)),
-            intake -> loop.execute(() -> resyncIfLeading(promotion, intake)));
+            intake -> loop.execute(() -> resyncAfterQueueOverflowIfLeader(promotion, intake)));
     FeedIntake rebaseIntake =
         new FeedIntake(
             "ages of records",
@@ -102,7 +102,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
             new FeedCounters(),
             ingest::onChangesQueued,
             () -> {},
-            ingest::doAllMembersSupportLabels);
+            ingest::doAllMembersSupportPoundServiceLabels);
     ingest.add(rebaseIntake);
     TimestampRebase rebase =
         new TimestampRebase(
@@ -131,8 +131,8 @@ public final class LeaderTermFactory implements PromotionDelegate {
     return services.notifyPromoted(leaderTerm);
   }
 
-  private static void resyncIfLeading(Promotion promotion, FeedIntake intake) {
-    LeaderFeeds leading = promotion.sourcesAndSinksOfCurrentTerm();
+  private static void resyncAfterQueueOverflowIfLeader(Promotion promotion, FeedIntake intake) {
+    LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
     if (leading != null) {
       leading.resyncAfterQueueOverflow(intake);
     }

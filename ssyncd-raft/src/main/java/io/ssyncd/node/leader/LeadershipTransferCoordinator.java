@@ -180,7 +180,7 @@ public final class LeadershipTransferCoordinator {
    *
    * @param isLeader whether this member is currently the leader
    */
-  public void handOverFromWitnessOrMaintenanceMode(boolean isLeader) {
+  public void handOverBecauseThisMemberMustNotLead(boolean isLeader) {
     if (!isLeader) {
       warning = null;
     } else {

@@ -107,7 +107,7 @@ public final class Promotion {
    * Returns the object that replicates this host's farms and kernel tables in the current leader
    * term. Returns null if the promotion state is not WRITING, VERIFIED or INGESTING.
    */
-  public @Nullable LeaderFeeds sourcesAndSinksOfCurrentTerm() {
+  public @Nullable LeaderFeeds leaderFeedsOfCurrentTerm() {
     return feeds;
   }
 
@@ -142,7 +142,7 @@ public final class Promotion {
     if (newlyElected && !gate.isClosed()) {
       startPromotion();
     } else if (!now && stateSnapshot().leads()) {
-      publishState(wasPromotionSkippedAfterElection() ? NodeState.FOLLOWER : state.currentState());
+      publishState(wasElectedWhileIneligibleToLead() ? NodeState.FOLLOWER : state.currentState());
       finishSteppingDown();
     }
   }
@@ -151,7 +151,7 @@ public final class Promotion {
    * Returns whether this member was elected but skipped the promotion, because it is a witness or
    * was in maintenance mode.
    */
-  private boolean wasPromotionSkippedAfterElection() {
+  private boolean wasElectedWhileIneligibleToLead() {
     return leaderTerm == null && state.currentState() == NodeState.ELECTED;
   }
 
@@ -215,16 +215,16 @@ public final class Promotion {
     if (isWaitingForFirstEntryOfTerm(now)) {
       OptionalLong index = table.appliedAt(now.firstEntryRequestId());
       if (index.isPresent()) {
-        if (isOwnCurrentLeadershipPeriod(index.getAsLong())) {
+        if (isStillLeaderOfPeriodStartingAt(index.getAsLong())) {
           onFirstEntryOfTermApplied(now, index.getAsLong());
         } else {
           restartPromotion(
-              describeEventThatSupersededPromotion() + " superseded this member's promotion");
+              describeWhatEndedLeadershipPeriod() + " superseded this member's promotion");
         }
       }
-    } else if (now.firstEntryIndex() != 0 && !isOwnCurrentLeadershipPeriod(now.firstEntryIndex())) {
+    } else if (now.firstEntryIndex() != 0 && !isStillLeaderOfPeriodStartingAt(now.firstEntryIndex())) {
       restartPromotion(
-          describeEventThatSupersededPromotion()
+          describeWhatEndedLeadershipPeriod()
               + " superseded this member's epoch "
               + now.firstEntryIndex());
     }
@@ -234,7 +234,7 @@ public final class Promotion {
    * Returns whether the given epoch (leadership period) is still the current one and belongs to
    * this member. A later leader's first log entry or a snapshot restore ends an epoch.
    */
-  private boolean isOwnCurrentLeadershipPeriod(long periodStartIndex) {
+  private boolean isStillLeaderOfPeriodStartingAt(long periodStartIndex) {
     return table.epoch() == periodStartIndex && config.name().equals(table.ingester());
   }
 
@@ -242,7 +242,7 @@ public final class Promotion {
    * Describes, for log messages, why this leader's changes are no longer accepted: a snapshot was
    * restored, or another promotion took effect.
    */
-  private String describeEventThatSupersededPromotion() {
+  private String describeWhatEndedLeadershipPeriod() {
     String ingester = table.ingester();
     return ingester == null ? "a snapshot restore" : "a promotion of " + ingester;
   }
@@ -252,7 +252,7 @@ public final class Promotion {
     transitionTo(
         NodeState.CAUGHT_UP,
         "This member has applied the Raft log up to entry " + firstEntryIndex + ".");
-    feeds = delegate.createSourcesAndSinks(activeTerm, this);
+    feeds = delegate.createLeaderFeeds(activeTerm, this);
     transitionTo(
         NodeState.WRITING,
         "Restoring the replicated records to Pound and the kernel on this host.");
@@ -359,7 +359,7 @@ public final class Promotion {
    */
   public void tick(LogStatus status, boolean vipMayBeOnThisHost) {
     if (leads
-        && wasPromotionSkippedAfterElection()
+        && wasElectedWhileIneligibleToLead()
         && !mustNotLead.getAsBoolean()
         && !gate.isClosed()) {
       // This member won the election while in maintenance mode and skipped the promotion.
@@ -379,7 +379,7 @@ public final class Promotion {
       return;
     }
     sinks.startRestoringRecordsInConfiguredOrder();
-    if (!verified && startServicesOnceAndCheckReady(now) && sinks.areAllSinksWritten()) {
+    if (!verified && startClusterServicesOnceAndCheckIfReady(now) && sinks.areAllSinksWritten()) {
       verified = true;
       String outcome = describePromotionOutcome(sinks.countUnrestoredRecords());
       if (state.currentState() == NodeState.WRITING) {
@@ -419,7 +419,7 @@ public final class Promotion {
    * on this leader. The first call starts them. They start without waiting for the writes to Pound
    * and the kernel, so that an unreachable Pound cannot block them.
    */
-  private boolean startServicesOnceAndCheckReady(LeaderTerm activeTerm) {
+  private boolean startClusterServicesOnceAndCheckIfReady(LeaderTerm activeTerm) {
     CompletableFuture<Void> begun = services;
     if (begun == null) {
       begun = delegate.startServices(activeTerm);

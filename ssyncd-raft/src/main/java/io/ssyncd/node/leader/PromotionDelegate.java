@@ -15,7 +15,7 @@ public interface PromotionDelegate {
    *
    * @param promotion the promotion to notify of their progress
    */
-  LeaderFeeds createSourcesAndSinks(LeaderTerm leaderTerm, Promotion promotion);
+  LeaderFeeds createLeaderFeeds(LeaderTerm leaderTerm, Promotion promotion);
 
   /**
    * Notifies the cluster services, such as file sets and datasets, of the promotion. The future

@@ -182,7 +182,7 @@ public final class NodeComponents {
             raft, config.name(), tuning.memberStatusMaxAge(), config.clockLimit());
     this.successors =
         new SuccessorSelector(
-            members, config.name(), doesVipFollowLeader(config), services::totalReplicationLagOf);
+            members, config.name(), isVipExpectedToFollowLeader(config), services::totalReplicationLagOf);
     this.gate = new UpgradeGate(members, table, services.all().keySet());
     this.proposer = new Proposer(raft, table, gate, loop, tuning);
     this.leaderClockOffset = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);
@@ -231,7 +231,7 @@ public final class NodeComponents {
             feeds,
             freshness,
             promotion::leaderTerm,
-            () -> loop.execute(this::onLocalReplicaRestored));
+            () -> loop.execute(this::onRecordsRestoredWithoutQuorum));
     this.clears = new LocalClearApplier(raft, feeds, loop);
     this.recovery =
         new QuorumLossRecovery(
@@ -242,7 +242,7 @@ public final class NodeComponents {
             feeds,
             writes::write,
             vipMonitor::vipWatch,
-            new ClusterContents(table, freshness, clears::isStartupReadBarrierComplete),
+            new ClusterContents(table, freshness, clears::canDistinguishNewFromReplayedCommands),
             members);
     LeadershipTransferDelayer transferDelay =
         new LeadershipTransferDelayer(
@@ -266,7 +266,7 @@ public final class NodeComponents {
                 vipMonitor::vipWatch,
                 this::readinessToHoldVip,
                 maintenanceMode::isEnabled,
-                clears::isStartupReadBarrierComplete,
+                clears::canDistinguishNewFromReplayedCommands,
                 new StandbyProxyMarker(config.dataDirectory(), threads.persistence()::execute)));
     this.transferChecks =
         new HandoverPrecheck(
@@ -329,7 +329,7 @@ public final class NodeComponents {
             toWrite,
             feeds,
             loop,
-            clears::isStartupReadBarrierComplete,
+            clears::canDistinguishNewFromReplayedCommands,
             vipMonitor::vipWatch);
     this.merge =
         new SessionMerge(
@@ -339,7 +339,7 @@ public final class NodeComponents {
             leaderClockOffset::leaderClockAheadMs,
             () -> gate.mayPropose(UpgradeGate.LABELS),
             vipMonitor,
-            promotion::sourcesAndSinksOfCurrentTerm,
+            promotion::leaderFeedsOfCurrentTerm,
             new SessionMerge.ForwardingThreads(loop, threads.ingest(), threads.vipPoller()));
     this.status =
         new NodeStatusAssembler(
@@ -395,7 +395,7 @@ public final class NodeComponents {
    * Returns whether the VIP is assumed to follow the leader, which is the case unless leadership is
    * configured to follow the VIP.
    */
-  private static boolean doesVipFollowLeader(NodeConfig config) {
+  private static boolean isVipExpectedToFollowLeader(NodeConfig config) {
     return !config.promotion().following().leadership();
   }
 
@@ -419,8 +419,8 @@ public final class NodeComponents {
     dispatcher.onMaintenanceModeChanged();
   }
 
-  private void onLocalReplicaRestored() {
-    track.onLocalReplicaRestored();
+  private void onRecordsRestoredWithoutQuorum() {
+    track.onRecordsRestoredWithoutQuorum();
   }
 
   /**
@@ -461,7 +461,7 @@ public final class NodeComponents {
     @Override
     public void onOpened(LocalFeed feed) {
       merge.onFeedOpened(feed);
-      LeaderFeeds leading = promotion.sourcesAndSinksOfCurrentTerm();
+      LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
       if (leading != null) {
         leading.add(feed);
         promotion.startDueWritesAndUpdateState();
@@ -471,7 +471,7 @@ public final class NodeComponents {
     @Override
     public void onClosing(LocalFeed feed) {
       merge.onFeedClosing(feed);
-      LeaderFeeds leading = promotion.sourcesAndSinksOfCurrentTerm();
+      LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
       if (leading != null) {
         leading.remove(feed.feed());
         promotion.startDueWritesAndUpdateState();

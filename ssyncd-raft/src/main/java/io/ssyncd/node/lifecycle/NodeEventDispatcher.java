@@ -51,7 +51,7 @@ public final class NodeEventDispatcher {
    */
   public void initializeBeforeRaftLogStarts() {
     components.table.onApplied(
-        new ControlEntryListener(components.threads.node(), this::onControlEntryOrSnapshotApplied));
+        new ControlEntryListener(components.threads.node(), this::recheckPromotionAndStartedFarms));
     components.table.onApplied(components.clears);
     components.table.onApplied(components.purgeCompactor);
     components.table.onApplied(components.standbySync);
@@ -181,7 +181,7 @@ public final class NodeEventDispatcher {
    * has started or stopped the replication of a farm. Called after a leader's first log entry
    * (OPEN), an operator command or a snapshot is applied.
    */
-  private void onControlEntryOrSnapshotApplied() {
+  private void recheckPromotionAndStartedFarms() {
     components.promotion.continueOrRestartPromotion();
     if (!components.config.witness()) {
       components.feeds.openStartedAndCloseStoppedFeeds();
@@ -198,10 +198,10 @@ public final class NodeEventDispatcher {
     components.readiness.recompute();
     MemberReadiness readiness = components.readiness.localReadiness();
     if (components.config.witness()) {
-      components.transfers.handOverFromWitnessOrMaintenanceMode(promotion.isLeader());
+      components.transfers.handOverBecauseThisMemberMustNotLead(promotion.isLeader());
     } else if (components.maintenanceMode.isEnabled()) {
       components.transfers.updateReadinessWithoutTransferringLeadership(readiness);
-      components.transfers.handOverFromWitnessOrMaintenanceMode(promotion.isLeader());
+      components.transfers.handOverBecauseThisMemberMustNotLead(promotion.isLeader());
     } else {
       components.transfers.handOverToVipHolder(isLeadingWithoutVip(), readiness);
       components.transfers.handOverIfNotReady(promotion.isLeader(), readiness);
@@ -214,16 +214,16 @@ public final class NodeEventDispatcher {
         components.recovery.tick(
             now,
             promotion.stateSnapshot(),
-            components.successors.isBetterPreparedThanSelf(now.leader(), readiness),
-            components.track.isLocalReplicaRestored(),
+            components.successors.isMoreReadyForFailoverThanThisMember(now.leader(), readiness),
+            components.track.hasRestoredRecordsWithoutQuorum(),
             this::whenLocalChangesCommitted);
       }
     }
-    LeaderFeeds leading = promotion.sourcesAndSinksOfCurrentTerm();
+    LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
     if (leading != null) {
-      leading.resyncRejectedRecords(components.limits);
+      leading.resyncIfRecordCountFellBelowLimit(components.limits);
     }
-    components.freshness.recordIfUpToDate(now, components.table.appliedIndex());
+    components.freshness.markUpToDateIfCaughtUpWithQuorum(now, components.table.appliedIndex());
     components.merge.tick(components.feeds.activeFeeds());
     components.standbySync.tick(now, promotion.stateSnapshot().state());
     components.changes.tick(now);
@@ -241,7 +241,7 @@ public final class NodeEventDispatcher {
   }
 
   private CompletableFuture<Void> whenLocalChangesCommitted() {
-    LeaderFeeds leading = components.promotion.sourcesAndSinksOfCurrentTerm();
+    LeaderFeeds leading = components.promotion.leaderFeedsOfCurrentTerm();
     return leading == null ? new CompletableFuture<>() : leading.whenPendingChangesCommitted();
   }
 
@@ -264,7 +264,7 @@ public final class NodeEventDispatcher {
     logMembershipChanges();
     boolean leads = components.promotion.isLeader();
     components.followerTraffic.sampleTrafficAndUpdateWarning(leads, components.feeds.activeFeeds());
-    clearObsoleteSinkWarnings(components.raft.status().leader());
+    clearObsoleteWriteFailureWarnings(components.raft.status().leader());
     if (!leads) {
       copyBackendStatesFromLeader();
     }
@@ -286,7 +286,7 @@ public final class NodeEventDispatcher {
    */
   private void copyBackendStatesFromLeader() {
     SortedMap<String, Bytes> leaders =
-        components.members.backendStatesOf(components.raft.status().leader());
+        components.members.backendStatesByFarm(components.raft.status().leader());
     for (LocalFeed local : components.feeds.activeFeeds()) {
       Bytes backendStates = leaders.get(local.feed().name());
       if (backendStates != null) {
@@ -319,7 +319,7 @@ public final class NodeEventDispatcher {
    * Clears the warnings about failed or partial writes to Pound and the kernel once they are
    * obsolete, for example because another member has become leader.
    */
-  private void clearObsoleteSinkWarnings(@Nullable String leader) {
+  private void clearObsoleteWriteFailureWarnings(@Nullable String leader) {
     boolean left =
         leader != null && !leader.equals(lastLeader) && !leader.equals(components.config.name());
     lastLeader = leader == null ? lastLeader : leader;

@@ -102,7 +102,7 @@ public final class NodeLifecycle {
       return;
     }
     NodeShutdown shutdown = new NodeShutdown(current);
-    shutdown.drainIngest();
+    shutdown.commitPendingChangesAndStopLeading();
     shutdown.handOverVip();
     current.raft.close();
     shutdown.closeComponents();

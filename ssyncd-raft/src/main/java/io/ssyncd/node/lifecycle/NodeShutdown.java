@@ -43,14 +43,14 @@ public final class NodeShutdown {
    * Stops reading local changes, waits briefly for the queued changes to commit, and then stops
    * acting as the leader.
    */
-  public void drainIngest() {
+  public void commitPendingChangesAndStopLeading() {
     CompletableFuture<Void> committed = new CompletableFuture<>();
     NodeLoop loop = components.threads.node();
     loop.execute(
         () -> {
           components.dispatcher.onShutdown();
           components.promotion.stopIngest();
-          LeaderFeeds leading = components.promotion.sourcesAndSinksOfCurrentTerm();
+          LeaderFeeds leading = components.promotion.leaderFeedsOfCurrentTerm();
           if (leading == null) {
             committed.complete(null);
           } else {
@@ -77,7 +77,7 @@ public final class NodeShutdown {
   /**
    * Hands leadership over and waits until the successor has taken the VIP. keepalived drops the VIP
    * as soon as this process exits, and would give it to any member. Call it after {@link
-   * #drainIngest}.
+   * #commitPendingChangesAndStopLeading}.
    */
   public void handOverVip() {
     Optional<String> successor = components.successors.findBestSuccessor();

@@ -181,7 +181,7 @@ public final class ClusterMemberView {
   public List<MemberDetails> listMemberDetails() {
     Instant now = Instant.now();
     return listMembers().stream()
-        .map(known -> known.toMemberDetails(raft.sinceLastContact(known.name()), now))
+        .map(known -> known.toMemberDetails(raft.timeSinceLastContact(known.name()), now))
         .toList();
   }
 
@@ -253,7 +253,7 @@ public final class ClusterMemberView {
    *
    * @return a member that has the feature, or empty if this host is not expected to have it
    */
-  public Optional<String> findPeerWithExpectedHostFeature(String featureName) {
+  public Optional<String> findPeerWithFeatureThisHostShouldHave(String featureName) {
     List<MemberInfo> others =
         listMembers().stream()
             .filter(known -> !known.name().equals(self))
@@ -293,7 +293,7 @@ public final class ClusterMemberView {
       lagMs = replicationLagMs(status.appliedIndex(), Duration.ZERO);
     } else if (memberInfo.statusMessage() != null) {
       applied = memberInfo.statusMessage().appliedIndex();
-      lagEntries = Math.max(0, pastCommitIndex(statusMaxAge) - applied);
+      lagEntries = Math.max(0, commitIndexAsOf(statusMaxAge) - applied);
       lagMs = replicationLagMs(applied, statusMaxAge);
     }
     return new NodeStatus.MemberStatus(
@@ -360,7 +360,7 @@ public final class ClusterMemberView {
   }
 
   /** Returns the leader's encoded list of backends that operators enabled or disabled, by farm. */
-  public SortedMap<String, Bytes> backendStatesOf(@Nullable String leader) {
+  public SortedMap<String, Bytes> backendStatesByFarm(@Nullable String leader) {
     return listMembers().stream()
         .filter(known -> known.member().name().equals(leader))
         .map(MemberInfo::statusMessage)
@@ -417,7 +417,7 @@ public final class ClusterMemberView {
     return time.toNanos() / 1e6;
   }
 
-  private synchronized long pastCommitIndex(Duration timeAgo) {
+  private synchronized long commitIndexAsOf(Duration timeAgo) {
     long then = System.nanoTime() - timeAgo.toNanos();
     long index = 0;
     for (CommitIndexSample sample : samples) {

@@ -113,7 +113,7 @@ public final class DigestChecker {
             "The replicated state differs between members at log index "
                 + report.index()
                 + ": "
-                + DigestComparison.describeDifference(report)
+                + DigestComparison.describeDigestMismatch(report)
                 + ".")
         : null;
   }
@@ -122,10 +122,10 @@ public final class DigestChecker {
    * Compares the digests that the members last reported. On the leader, also periodically proposes
    * a log entry that makes all members compute a new digest. Call several times a second.
    */
-  public void tick(boolean leads) {
+  public void tick(boolean isLeader) {
     DigestReport report = refreshReport();
     boolean due = System.nanoTime() - markedNanos >= interval.toNanos();
-    if (!leads || !due || proposing || !(hasStateChangedSinceLastDigest() || report.differs())) {
+    if (!isLeader || !due || proposing || !(hasStateChangedSinceLastDigest() || report.differs())) {
       return;
     }
     markedNanos = System.nanoTime();
@@ -165,7 +165,7 @@ public final class DigestChecker {
           "The replicated state differs between members at log index {}: {}. Run ssyncdctl diff to"
               + " list the records.",
           now.index(),
-          DigestComparison.describeDifference(now));
+          DigestComparison.describeDigestMismatch(now));
     } else if (before.differs() && !latestReport.differs()) {
       log.info(
           "The replicated state is identical on the compared members at log index {}.",

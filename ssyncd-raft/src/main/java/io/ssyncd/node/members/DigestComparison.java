@@ -154,7 +154,7 @@ final class DigestComparison {
   }
 
   /** Describes which members differ and where, such as {@code lb1, lb2 versus lb3, in http f1}. */
-  static String describeDifference(DigestReport report) {
+  static String describeDigestMismatch(DigestReport report) {
     Map<String, List<String>> byDigest = new TreeMap<>();
     for (Member member : report.members()) {
       if (member.result() == Result.EQUAL || member.result() == Result.DIFFERS) {

@@ -71,14 +71,14 @@ public record FarmHealth(SortedMap<String, FarmProblemType> problems) {
     return new FarmHealth(problems);
   }
 
-  private static String toLegacyProblemKey(String readinessSubject) {
-    return switch (readinessSubject) {
+  private static String toLegacyProblemKey(String resource) {
+    return switch (resource) {
       case MemberReadiness.VIP -> VIP;
       case MemberReadiness.MAINTENANCE -> MAINTENANCE;
       default ->
-          readinessSubject.startsWith(FARM_PREFIX)
-              ? readinessSubject.substring(FARM_PREFIX.length())
-              : OTHER_PREFIX + readinessSubject;
+          resource.startsWith(FARM_PREFIX)
+              ? resource.substring(FARM_PREFIX.length())
+              : OTHER_PREFIX + resource;
     };
   }
 
@@ -105,7 +105,7 @@ public record FarmHealth(SortedMap<String, FarmProblemType> problems) {
             subjects.put(FARM_PREFIX + name, toFarmReadiness(problem));
           }
         });
-    return MemberReadiness.ofInferredValues(subjects);
+    return MemberReadiness.inferredForMemberOfOlderRelease(subjects);
   }
 
   private static Readiness toFarmReadiness(FarmProblemType problem) {

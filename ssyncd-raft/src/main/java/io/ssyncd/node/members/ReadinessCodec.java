@@ -72,20 +72,20 @@ final class ReadinessCodec {
     ByteBuffer to = ByteBuffer.allocate(MAX_BYTES);
     int next = 0;
     for (; next < subjects.size() && to.remaining() >= 2 * MAX_SUBJECT_BYTES; next++) {
-      putSubject(to, subjects.get(next), readiness.get(subjects.get(next)));
+      putResourceReadiness(to, subjects.get(next), readiness.get(subjects.get(next)));
     }
     List<Readiness> omitted =
         subjects.stream().skip(next).map(readiness::get).filter(Readiness::isProblem).toList();
     if (!omitted.isEmpty()) {
       String reason =
           omitted.size() + " more checks failed; run ssyncdctl status on that member to list them";
-      putSubject(to, OVERFLOW, Readiness.of(omitted.get(0).impact(), reason));
+      putResourceReadiness(to, OVERFLOW, Readiness.of(omitted.get(0).impact(), reason));
     }
     return Arrays.copyOf(to.array(), to.position());
   }
 
-  private static void putSubject(ByteBuffer to, String subject, Readiness readiness) {
-    putText(to, subject);
+  private static void putResourceReadiness(ByteBuffer to, String resource, Readiness readiness) {
+    putText(to, resource);
     to.put((byte) IMPACTS.indexOf(readiness.impact()));
     if (readiness.impact() != Readiness.Impact.NONE) {
       to.put((byte) (readiness.deliberate() ? 1 : 0));

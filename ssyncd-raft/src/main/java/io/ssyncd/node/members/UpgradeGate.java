@@ -164,12 +164,12 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
    * <p>Services such as file sets report their own version mismatches, so their formats are not
    * checked here.
    */
-  public List<String> membersBlockingUpgrade(boolean leads, long nowNanos) {
+  public List<String> membersBlockingUpgrade(boolean isLeader, long nowNanos) {
     boolean inGracePeriod = nowNanos - begunNanos < UNREACHABLE_GRACE_PERIOD.toNanos();
     Function<Integer, List<String>> blockingMembers =
         formatCode ->
             inGracePeriod && formatCode == LABELS
-                    || !leads
+                    || !isLeader
                     || !isFormatNeededForProposals(formatCode)
                     || mayPropose(formatCode)
                 ? members.membersKnownNotToSupportLogFormat(formatCode)

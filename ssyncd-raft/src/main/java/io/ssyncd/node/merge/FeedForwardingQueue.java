@@ -100,7 +100,7 @@ final class FeedForwardingQueue implements StandbyForwardingSwitch.ForwardingQue
    *     the VIP or the VIP's location is unknown
    * @return whether some records are still waiting for the VIP to be detected on this host
    */
-  boolean queueEligibleRecordsAndCheckIfAnyRemain(Duration timeSinceVipLeft) {
+  boolean queueRecordsAndCheckIfAnyAwaitVip(Duration timeSinceVipLeft) {
     long nowMs = nowMs();
     // Forward xt_recent and nftables records even after the VIP has left. Clients with a stale ARP
     // entry still reach this host's NAT rules, so these records belong to real clients. This

@@ -84,11 +84,11 @@ final class Outbox {
   }
 
   /**
-   * Removes the queued record with this key if its last-used time is at or before {@code usedMs}.
+   * Removes the queued record with this key if its last-used time is at or before {@code cutoffMs}.
    */
-  synchronized void removeIfNotNewerThan(SessionKey key, long usedMs) {
+  synchronized void removeIfNotNewerThan(SessionKey key, long cutoffMs) {
     SessionRecord queued = records.get(key);
-    if (queued != null && queued.usedMs() <= usedMs) {
+    if (queued != null && queued.usedMs() <= cutoffMs) {
       removeUnlessReplaced(queued);
     }
   }

@@ -117,8 +117,8 @@ public final class SessionMerge implements StatusPart, TableListener {
           local.feed(),
           new RecordForwarder(
               name, queue, threads.sender(), this::sendRequest, aheadMs, this::scheduleForwarding));
-      local.standbyController().setForwardingQueue(queue);
-      local.standbyController().tick(vipMonitor.vipWatch());
+      local.standbyForwardingSwitch().setForwardingQueue(queue);
+      local.standbyForwardingSwitch().tick(vipMonitor.vipWatch());
     }
   }
 
@@ -140,7 +140,7 @@ public final class SessionMerge implements StatusPart, TableListener {
     }
     for (LocalFeed local : feeds) {
       if (forwarders.containsKey(local.feed())) {
-        local.standbyController().tick(vipMonitor.vipWatch());
+        local.standbyForwardingSwitch().tick(vipMonitor.vipWatch());
       }
     }
   }
@@ -157,7 +157,7 @@ public final class SessionMerge implements StatusPart, TableListener {
     String leader = raft.status().leader();
     boolean waiting = false;
     for (RecordForwarder forwarder : forwarders.values()) {
-      waiting |= forwarder.queue().queueEligibleRecordsAndCheckIfAnyRemain(vipGone);
+      waiting |= forwarder.queue().queueRecordsAndCheckIfAnyAwaitVip(vipGone);
       if (leader != null) {
         forwarder.sendNextBatchToLeader(leader);
       }

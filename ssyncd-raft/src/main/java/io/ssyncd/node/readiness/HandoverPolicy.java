@@ -55,7 +55,7 @@ public final class HandoverPolicy {
    * causes them. The key is the affected resource, such as a farm. The value counts how many times
    * in a row the problem improved.
    */
-  private final Map<String, ProblemCausedByLeading> futile = new HashMap<>();
+  private final Map<String, LeaderOnlyProblem> futile = new HashMap<>();
 
   /**
    * The readiness problems that this member had when it last handed leadership over. They are kept
@@ -84,7 +84,7 @@ public final class HandoverPolicy {
    * @param handoverCount the number of such handovers
    * @param readinessAsFollower the readiness after stepping down
    */
-  private record ProblemCausedByLeading(
+  private record LeaderOnlyProblem(
       int severityAsLeader, int handoverCount, Readiness readinessAsFollower) {}
 
   /**
@@ -152,7 +152,7 @@ public final class HandoverPolicy {
     atHandover.forEach(
         (subject, before) -> {
           ReadinessProblem now = problems.get(subject);
-          ProblemCausedByLeading earlier = futile.remove(subject);
+          LeaderOnlyProblem earlier = futile.remove(subject);
           if (now == null || now.severityLevel() < before.severityLevel()) {
             int times =
                 earlier == null || earlier.severityAsLeader() != before.severityLevel()
@@ -160,7 +160,7 @@ public final class HandoverPolicy {
                     : earlier.handoverCount();
             futile.put(
                 subject,
-                new ProblemCausedByLeading(before.severityLevel(), times + 1, own.get(subject)));
+                new LeaderOnlyProblem(before.severityLevel(), times + 1, own.get(subject)));
           }
         });
     atHandover.clear();
@@ -215,8 +215,8 @@ public final class HandoverPolicy {
                         < MemberReadinessRanking.severity(own.get(subject)));
   }
 
-  private boolean doesProblemJustifyHandover(String problemSubject) {
-    Readiness its = own.get(problemSubject);
+  private boolean doesProblemJustifyHandover(String resource) {
+    Readiness its = own.get(resource);
     if (!vipFollowsLeader) {
       return its.impact() == Impact.NOT_REPLICATED;
     }
@@ -225,8 +225,8 @@ public final class HandoverPolicy {
     return its.impact() != Impact.DELAY || its.estimate().compareTo(Readiness.MAX_DELAY) > 0;
   }
 
-  private boolean hasProblemLastedForHoldDownTime(String problemSubject) {
-    ReadinessProblem problem = problems.get(problemSubject);
+  private boolean hasProblemLastedForHoldDownTime(String resource) {
+    ReadinessProblem problem = problems.get(resource);
     return problem != null && nowNanos - problem.sinceNanos() >= holdDownNanos;
   }
 

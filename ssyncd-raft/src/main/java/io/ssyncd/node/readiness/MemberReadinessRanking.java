@@ -38,23 +38,23 @@ public final class MemberReadinessRanking {
    */
   public static final Comparator<MemberReadiness> SUCCESSOR_ORDER =
       Comparator.<MemberReadiness>comparingInt(
-              member -> componentsWithSeverityAtLeast(member, TOTAL_OUTAGE).size())
-          .thenComparingInt(member -> componentsWithSeverityAtLeast(member, OUTAGE).size())
-          .thenComparingInt(member -> componentsWithSeverityAtLeast(member, LOSS).size())
-          .thenComparingInt(member -> componentsWithSeverityAtLeast(member, DELAY).size())
+              member -> resourcesWithSeverityAtLeast(member, TOTAL_OUTAGE).size())
+          .thenComparingInt(member -> resourcesWithSeverityAtLeast(member, OUTAGE).size())
+          .thenComparingInt(member -> resourcesWithSeverityAtLeast(member, LOSS).size())
+          .thenComparingInt(member -> resourcesWithSeverityAtLeast(member, DELAY).size())
           // In a tie, rank a member lower if its new sessions would not be replicated, because its
           // Pound sends no session events. A member whose Pound only rejects restored sessions
           // still replicates new ones.
           .thenComparingInt(
               member ->
-                  componentsWithMatchingReadiness(
+                  resourcesWithMatchingReadiness(
                           member, its -> its.impact() == Impact.NOT_REPLICATED)
                       .size())
           .thenComparingInt(
               member ->
-                  componentsWithMatchingReadiness(member, its -> severity(its) == OUTAGE).size())
+                  resourcesWithMatchingReadiness(member, its -> severity(its) == OUTAGE).size())
           .thenComparingInt(
-              member -> componentsWithMatchingReadiness(member, Readiness::deliberate).size())
+              member -> resourcesWithMatchingReadiness(member, Readiness::deliberate).size())
           .thenComparingLong(MemberReadinessRanking::estimatedCatchUpMs)
           .reversed();
 
@@ -91,8 +91,8 @@ public final class MemberReadinessRanking {
   private static boolean isBetter(
       MemberReadiness member, MemberReadiness other, int minSeverityToCompare) {
     for (int level = TOTAL_OUTAGE; level >= minSeverityToCompare; level--) {
-      Set<String> its = componentsWithSeverityAtLeast(member, level);
-      Set<String> others = componentsWithSeverityAtLeast(other, level);
+      Set<String> its = resourcesWithSeverityAtLeast(member, level);
+      Set<String> others = resourcesWithSeverityAtLeast(other, level);
       if (!its.equals(others)) {
         return others.containsAll(its);
       }
@@ -101,17 +101,17 @@ public final class MemberReadinessRanking {
   }
 
   /**
-   * Returns whether handing leadership to {@code target} would be worse for clients than keeping
+   * Returns whether handing leadership to {@code successor} would be worse for clients than keeping
    * the current leader.
    *
    * <p>Only outages and lost sessions count, and the most severe difference between the two members
    * decides. The target is worse if it has a problem of that severity that the leader does not
    * have.
    */
-  public static boolean isTargetWorseThanLeader(MemberReadiness target, MemberReadiness leader) {
+  public static boolean isSuccessorWorseThanLeader(MemberReadiness successor, MemberReadiness leader) {
     for (int level = TOTAL_OUTAGE; level >= LOSS; level--) {
-      Set<String> targets = componentsWithSeverityAtLeast(target, level);
-      Set<String> leaders = componentsWithSeverityAtLeast(leader, level);
+      Set<String> targets = resourcesWithSeverityAtLeast(successor, level);
+      Set<String> leaders = resourcesWithSeverityAtLeast(leader, level);
       if (!targets.equals(leaders)) {
         return !leaders.containsAll(targets);
       }
@@ -133,10 +133,10 @@ public final class MemberReadinessRanking {
     };
   }
 
-  private static Set<String> componentsWithSeverityAtLeast(
+  private static Set<String> resourcesWithSeverityAtLeast(
       MemberReadiness member, int minSeverity) {
     Set<String> subjects =
-        componentsWithMatchingReadiness(
+        resourcesWithMatchingReadiness(
             member, its -> its.isProblem() && severity(its) >= Math.min(minSeverity, OUTAGE));
     if (minSeverity == TOTAL_OUTAGE) {
       subjects.retainAll(WHOLE_HOST);
@@ -144,7 +144,7 @@ public final class MemberReadinessRanking {
     return subjects;
   }
 
-  private static Set<String> componentsWithMatchingReadiness(
+  private static Set<String> resourcesWithMatchingReadiness(
       MemberReadiness member, Predicate<Readiness> readinessFilter) {
     Set<String> subjects = new TreeSet<>(member.subjects().keySet());
     subjects.remove(MemberReadiness.CLUSTER);

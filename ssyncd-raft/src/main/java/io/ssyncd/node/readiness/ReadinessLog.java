@@ -53,8 +53,8 @@ public final class ReadinessLog {
   }
 
   /** Describes one problem of a member for the log and for {@code status}. */
-  public static String describeProblem(String member, String subject, Readiness readiness) {
+  public static String describeProblem(String member, String resource, Readiness readiness) {
     String state = readiness.state() == Readiness.State.CATCHING_UP ? "catching up" : "not ready";
-    return member + " is " + state + " (" + subject + "): " + readiness.describe() + ".";
+    return member + " is " + state + " (" + resource + "): " + readiness.describe() + ".";
   }
 }

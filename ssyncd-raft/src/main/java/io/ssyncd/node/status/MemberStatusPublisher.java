@@ -88,7 +88,7 @@ public final class MemberStatusPublisher {
             purged.lastCompactedPurgeIndex(),
             digests.ownDigest(),
             gate.supportedFormats(),
-            backendStates(),
+            backendStatesByFarm(),
             services.statusMessages(),
             readiness,
             presentOptionalHostFeatures(),
@@ -157,7 +157,7 @@ public final class MemberStatusPublisher {
     return configurations;
   }
 
-  private SortedMap<String, Bytes> backendStates() {
+  private SortedMap<String, Bytes> backendStatesByFarm() {
     SortedMap<String, Bytes> maintenance = new TreeMap<>();
     for (LocalFeed local : feeds.activeFeeds()) {
       if (local.source().isIngesting()) {

@@ -118,7 +118,7 @@ public final class NodeStatusAssembler {
         all,
         vipStatus.get(),
         table.counts(),
-        feedStatus(),
+        buildFeedStatuses(),
         queues(),
         warnings(log, view, all, compared),
         gate.membersBlockingUpgrade(view.leads(), System.nanoTime()));
@@ -132,7 +132,7 @@ public final class NodeStatusAssembler {
    * Returns the status of the active farms and record kinds, and of configured ones that an
    * operator has stopped.
    */
-  private List<NodeStatus.FeedStatus> feedStatus() {
+  private List<NodeStatus.FeedStatus> buildFeedStatuses() {
     List<NodeStatus.FeedStatus> all = new ArrayList<>();
     SortedSet<Feed> stopped = new TreeSet<>(feeds.configuredFeeds());
     for (LocalFeed local : feeds.activeFeeds()) {
@@ -162,7 +162,7 @@ public final class NodeStatusAssembler {
               counters.queueOverflowCount()));
       all.addAll(local.queryEndpoint(Endpoint::queues, List.of()));
     }
-    for (Kind kind : kindsToShow()) {
+    for (Kind kind : recordKindsToShow()) {
       all.add(
           new NodeStatus.QueueStatus(
               "table " + kind.word(),
@@ -178,7 +178,7 @@ public final class NodeStatusAssembler {
    * Returns the record kinds to list in the status. Pound sessions and xt_recent entries are always
    * listed. Other kinds are listed if they are enabled on this host or have records.
    */
-  private List<Kind> kindsToShow() {
+  private List<Kind> recordKindsToShow() {
     Set<Kind> live =
         feeds.activeFeeds().stream().map(local -> local.feed().kind()).collect(Collectors.toSet());
     return Arrays.stream(Kind.values())
@@ -188,11 +188,11 @@ public final class NodeStatusAssembler {
 
   private List<Warning> warnings(
       LogStatus log,
-      PromotionState.PromotionSnapshot view,
-      List<NodeStatus.MemberStatus> all,
+      PromotionState.PromotionSnapshot promotionSnapshot,
+      List<NodeStatus.MemberStatus> memberStatuses,
       DigestReport digestComparison) {
     List<Warning> warnings = new ArrayList<>(config.warnings());
-    addTwoVotersWarning(warnings);
+    addWarningIfOnlyTwoVoters(warnings);
     String outside = raft.outside();
     if (outside != null) {
       // A daemon that is not a member gets this warning instead of no-quorum, because restoring a
@@ -201,17 +201,17 @@ public final class NodeStatusAssembler {
     } else if (!log.quorum() && log.role() != Role.INACTIVE) {
       warnings.add(
           WarningCatalogue.NO_QUORUM.createWarning(
-              describeMissingQuorum(log, all),
+              describeMissingQuorum(log, memberStatuses),
               WarningField.LAST_KNOWN.withValue(log.commitIndex() > 0)));
     }
     raft.warnings().forEach(each -> warnings.add(new Warning(each.code(), each.text())));
-    addLatePromotionWarning(view, warnings);
-    warnings.addAll(members.warnings(all));
+    addWarningIfPromotionDeadlinePassed(promotionSnapshot, warnings);
+    warnings.addAll(members.warnings(memberStatuses));
     Warning differ = DigestChecker.digestMismatchWarning(digestComparison);
     if (differ != null) {
       warnings.add(differ);
     }
-    for (Kind kind : kindsToShow()) {
+    for (Kind kind : recordKindsToShow()) {
       if (limits.isFull(kind)) {
         warnings.add(
             WarningCatalogue.TABLE_FULL.createWarning(
@@ -266,7 +266,7 @@ public final class NodeStatusAssembler {
         : "A majority of the members is unreachable, so no changes can be committed.";
   }
 
-  private void addTwoVotersWarning(List<Warning> warnings) {
+  private void addWarningIfOnlyTwoVoters(List<Warning> warnings) {
     String code = WarningCatalogue.TWO_NODES.code();
     if (raft.members().stream().filter(LogMember::voter).count() == 2
         && warnings.stream().noneMatch(warning -> warning.code().equals(code))) {
@@ -277,10 +277,10 @@ public final class NodeStatusAssembler {
     }
   }
 
-  private void addLatePromotionWarning(
-      PromotionState.PromotionSnapshot view, List<Warning> warnings) {
-    boolean promoting = view.leads() && !view.allRecordsRestored() && !config.witness();
-    long age = System.nanoTime() - view.electedNanos();
+  private void addWarningIfPromotionDeadlinePassed(
+      PromotionState.PromotionSnapshot promotionSnapshot, List<Warning> warnings) {
+    boolean promoting = promotionSnapshot.leads() && !promotionSnapshot.allRecordsRestored() && !config.witness();
+    long age = System.nanoTime() - promotionSnapshot.electedNanos();
     if (promoting && age >= config.promotion().deadline().toNanos()) {
       String missing = feeds.describeUnfinishedWrites();
       warnings.add(

@@ -120,7 +120,7 @@ public final class ReadinessMonitor {
           .readiness(inputs.members()::isAnotherMemberReadyOrCatchingUpFor)
           .forEach(subjects::putIfAbsent);
       subjects.putAll(inputs.services().readiness());
-      addSubjectUnlessReady(subjects, MemberReadiness.VIP, inputs.vipReadiness().get());
+      addResourceIfNotReady(subjects, MemberReadiness.VIP, inputs.vipReadiness().get());
 
       if (inputs.maintenanceMode().getAsBoolean()) {
         subjects.put(
@@ -129,30 +129,30 @@ public final class ReadinessMonitor {
       }
     }
     MemberReadiness own = MemberReadiness.of(subjects);
-    addSubjectUnlessReady(
+    addResourceIfNotReady(
         subjects,
         MemberReadiness.CLUSTER,
         connectivityReadiness()
-            .worseOf(leads ? ingestReadiness() : Readiness.READY)
+            .worseOf(leads ? readinessToReplicateNewSessions() : Readiness.READY)
             .worseOf(checkSessionForwardingBacklog(now)));
     result = new ComputedReadiness(own, MemberReadiness.of(subjects), now);
   }
 
-  private static void addSubjectUnlessReady(
-      Map<String, Readiness> to, String subject, Readiness subjectReadiness) {
-    if (subjectReadiness.state() != Readiness.State.READY) {
-      to.put(subject, subjectReadiness);
+  private static void addResourceIfNotReady(
+      Map<String, Readiness> to, String resource, Readiness resourceReadiness) {
+    if (resourceReadiness.state() != Readiness.State.READY) {
+      to.put(resource, resourceReadiness);
     }
   }
 
-  private void addFeedReadiness(Map<String, Readiness> subjects, boolean leads, long nowNanos) {
+  private void addFeedReadiness(Map<String, Readiness> readinessByResource, boolean isLeader, long nowNanos) {
     Map<Scope, Integer> counts = inputs.table().counts();
     List<Feed> configured = inputs.feeds().configuredFeeds();
     for (LocalFeed local : inputs.feeds().activeFeeds()) {
       Feed feed = local.feed();
       FeedReadiness.RoleAndSettings setup =
           new FeedReadiness.RoleAndSettings(
-              leads,
+              isLeader,
               inputs.caughtUp().getAsBoolean(),
               configured.contains(feed),
               config.promotion().write().contains(feed.kind()),
@@ -165,8 +165,8 @@ public final class ReadinessMonitor {
           local
               .readiness()
               .evaluate(
-                  setup, inputs.table(), local.sink().countRecordsForThisSink(counts), nowNanos);
-      subjects.put(WarningSubjects.ofFeed(feed), own.worseOf(checkForMissingHostFeatures(local)));
+                  setup, inputs.table(), local.sink().countRecordsDestinedForThisSink(counts), nowNanos);
+      readinessByResource.put(WarningSubjects.ofFeed(feed), own.worseOf(checkForMissingHostFeatures(local)));
     }
   }
 
@@ -175,7 +175,7 @@ public final class ReadinessMonitor {
       Optional<String> other =
           part.getValue()
               ? Optional.empty()
-              : inputs.members().findPeerWithExpectedHostFeature(part.getKey());
+              : inputs.members().findPeerWithFeatureThisHostShouldHave(part.getKey());
       if (other.isPresent()) {
         return Readiness.unavailable(
             part.getKey() + " exists on " + other.get() + " but is missing on this member");
@@ -219,7 +219,7 @@ public final class ReadinessMonitor {
             .isPresent();
     long records = 0;
     for (LocalFeed local : inputs.feeds().activeFeeds()) {
-      records += local.standbyController().countDelayedForwardedRecords(nowNanos);
+      records += local.standbyForwardingSwitch().countDelayedForwardedRecords(nowNanos);
     }
     return records == 0 || !leaderMerges
         ? Readiness.READY
@@ -231,7 +231,7 @@ public final class ReadinessMonitor {
   }
 
   /** Returns a readiness problem if this leader cannot replicate new sessions to the standbys. */
-  private Readiness ingestReadiness() {
+  private Readiness readinessToReplicateNewSessions() {
     if (config.witness()) {
       return Readiness.notReplicating("the leader is a witness, which cannot serve clients");
     }

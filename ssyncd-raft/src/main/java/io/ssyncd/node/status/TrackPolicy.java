@@ -42,7 +42,7 @@ public final class TrackPolicy {
    * Records that this member, while it had no quorum, wrote its local copy of the replicated
    * records to Pound and the kernel.
    */
-  void onLocalReplicaRestored() {
+  void onRecordsRestoredWithoutQuorum() {
     replicaWritten = true;
   }
 
@@ -50,7 +50,7 @@ public final class TrackPolicy {
    * Returns whether this member, while it had no quorum, wrote its own copy of the replicated
    * records to Pound and the kernel. Becomes false again once another member is the leader.
    */
-  boolean isLocalReplicaRestored() {
+  boolean hasRestoredRecordsWithoutQuorum() {
     return replicaWritten;
   }
 
@@ -63,7 +63,7 @@ public final class TrackPolicy {
    *     become leader
    */
   TrackValue trackValueForRoleAndQuorum(
-      PromotionState.PromotionSnapshot view,
+      PromotionState.PromotionSnapshot promotionSnapshot,
       LogStatus status,
       boolean hasUnreplicatedSessions,
       boolean peerHasUnreplicatedSessions,
@@ -80,7 +80,7 @@ public final class TrackPolicy {
       // member wrote to its Pound and kernel therefore no longer counts as current.
       replicaWritten = false;
     }
-    replicaWritten |= view.allRecordsRestored();
+    replicaWritten |= promotionSnapshot.allRecordsRestored();
     boolean noQuorum = !status.quorum();
     quorumLostNanos =
         !noQuorum ? null : quorumLostNanos == null ? Long.valueOf(nowNanos) : quorumLostNanos;
@@ -89,14 +89,14 @@ public final class TrackPolicy {
           TrackFile.DEGRADED,
           "there is no quorum, but records were restored from the local replica");
     }
-    if (hasUnreplicatedSessions && !view.allRecordsRestored()) {
+    if (hasUnreplicatedSessions && !promotionSnapshot.allRecordsRestored()) {
       // Keep the VIP here, because this host has the newest sessions.
       return new TrackValue(
           TrackFile.DEGRADED,
           "this member served clients without a quorum and is waiting to become leader");
     }
-    if (view.leads()) {
-      return trackValueForLeader(view, peerHasUnreplicatedSessions, nowNanos);
+    if (promotionSnapshot.leads()) {
+      return trackValueForLeader(promotionSnapshot, peerHasUnreplicatedSessions, nowNanos);
     }
     boolean waited = quorumLostNanos != null && nowNanos - quorumLostNanos >= deadline.toNanos();
     return waited
@@ -168,16 +168,16 @@ public final class TrackPolicy {
    * @param possiblyServingPeer text that says which member may have such sessions; null if there is
    *     none
    */
-  TrackValue lowerWhileClusterHasNoRecords(
+  TrackValue lowerPriorityWhileClusterHasNoRecords(
       TrackValue baseValue,
       @Nullable String possiblyServingPeer,
-      PromotionState.PromotionSnapshot view,
+      PromotionState.PromotionSnapshot promotionSnapshot,
       long nowNanos) {
     if (possiblyServingPeer == null || baseValue.value() <= TrackFile.NOT_READY) {
       return baseValue;
     }
     String why = "the replicated state is still empty, and " + possiblyServingPeer;
-    return isPastPromotionDeadline(view, nowNanos)
+    return isPastPromotionDeadline(promotionSnapshot, nowNanos)
         ? new TrackValue(TrackFile.NOT_READY, why)
         : notReadyTrackValue(why);
   }
@@ -192,14 +192,14 @@ public final class TrackPolicy {
         : new TrackValue(trackValue.value(), trackValue.why() + ", but " + caveat);
   }
 
-  private boolean isPastPromotionDeadline(PromotionState.PromotionSnapshot view, long nowNanos) {
-    return nowNanos - view.electedNanos() >= deadline.toNanos();
+  private boolean isPastPromotionDeadline(PromotionState.PromotionSnapshot promotionSnapshot, long nowNanos) {
+    return nowNanos - promotionSnapshot.electedNanos() >= deadline.toNanos();
   }
 
   private TrackValue trackValueForLeader(
-      PromotionState.PromotionSnapshot view, boolean peerHasUnreplicatedSessions, long nowNanos) {
-    boolean late = isPastPromotionDeadline(view, nowNanos);
-    if (view.allRecordsRestored() && (late || !peerHasUnreplicatedSessions)) {
+      PromotionState.PromotionSnapshot promotionSnapshot, boolean peerHasUnreplicatedSessions, long nowNanos) {
+    boolean late = isPastPromotionDeadline(promotionSnapshot, nowNanos);
+    if (promotionSnapshot.allRecordsRestored() && (late || !peerHasUnreplicatedSessions)) {
       return new TrackValue(
           TrackFile.READY, "this member is the leader and has finished its promotion");
     }
@@ -209,12 +209,12 @@ public final class TrackPolicy {
           "promotion.deadline has passed, and records are still being restored to Pound or the"
               + " kernel");
     }
-    if (view.allRecordsRestored()) {
+    if (promotionSnapshot.allRecordsRestored()) {
       return notReadyTrackValue(
           "a member that served clients without a quorum is about to become leader");
     }
     return notReadyTrackValue(
-        view.state() == NodeState.DRAINING
+        promotionSnapshot.state() == NodeState.DRAINING
             ? "this member is no longer the leader"
             : "records are being restored to Pound or the kernel");
   }

@@ -122,8 +122,8 @@ public final class TrackUpdater {
    * Returns whether this member, while it had no quorum, wrote its own copy of the replicated
    * records to Pound and the kernel. Becomes false again once another member is the leader.
    */
-  public boolean isLocalReplicaRestored() {
-    return policy.isLocalReplicaRestored();
+  public boolean hasRestoredRecordsWithoutQuorum() {
+    return policy.hasRestoredRecordsWithoutQuorum();
   }
 
   /**
@@ -160,8 +160,8 @@ public final class TrackUpdater {
    * Updates keepalived's track file after this member, lacking a quorum, has written its local copy
    * of the replicated records to Pound and the kernel.
    */
-  public void onLocalReplicaRestored() {
-    policy.onLocalReplicaRestored();
+  public void onRecordsRestoredWithoutQuorum() {
+    policy.onRecordsRestoredWithoutQuorum();
     recomputeTrackFileValue();
   }
 
@@ -180,7 +180,7 @@ public final class TrackUpdater {
     boolean yielding = transfers.isHandoverImminent() && !vipMonitor.vipWatch().holdsVip();
     now = policy.adjustForReadiness(now, own, rankAmongMembers(own), yielding, view, nanos);
     now =
-        policy.lowerWhileClusterHasNoRecords(
+        policy.lowerPriorityWhileClusterHasNoRecords(
             now, describePeerThatMayBeServingClients(), view, nanos);
     if (now.value() == TrackFile.READY) {
       // Lower the track value from READY (100) to DEGRADED (50) if some records could not be
@@ -227,11 +227,11 @@ public final class TrackUpdater {
 
   /** Adjusts the track file value so that a change of leader moves the VIP at most once. */
   private TrackPolicy.TrackValue adjustForHandover(
-      TrackPolicy.TrackValue baseValue, PromotionState.PromotionSnapshot view, long nowNanos) {
+      TrackPolicy.TrackValue baseValue, PromotionState.PromotionSnapshot promotionSnapshot, long nowNanos) {
     VipWatch vip = vipMonitor.vipWatch();
     if (baseValue.value() >= TrackFile.DEGRADED) {
       holding = false;
-      if (vipHolderHandover.mustLeaveVipWithCurrentHolder(view, vip)) {
+      if (vipHolderHandover.mustWaitBeforeTakingVipFromHolder(promotionSnapshot, vip)) {
         return new TrackPolicy.TrackValue(
             TrackFile.STANDING_BY,
             "this member was just elected, but does not take the VIP yet because the current VIP"
@@ -248,14 +248,14 @@ public final class TrackUpdater {
                 : FormerLeaderVipRetention.VipLocation.ELSEWHERE;
     holding =
         hold.shouldKeepVip(
-            where, !transfers.canAnotherMemberServeMoreClients(), isSuccessorPromoted(), nowNanos);
+            where, !transfers.canAnotherMemberServeMoreClients(), hasSuccessorRestoredAllRecords(), nowNanos);
     return holding
         ? new TrackPolicy.TrackValue(
             TrackFile.DEGRADED, "this member is keeping the VIP until the next leader takes it")
         : baseValue;
   }
 
-  private boolean isSuccessorPromoted() {
+  private boolean hasSuccessorRestoredAllRecords() {
     String leader = raft.status().leader();
     NodeState state = leader == null || leader.equals(self) ? null : members.state(leader);
     return state == NodeState.VERIFIED || state == NodeState.INGESTING;

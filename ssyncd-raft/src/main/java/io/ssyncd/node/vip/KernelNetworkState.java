@@ -59,10 +59,10 @@ final class KernelNetworkState implements VipWatch.HostNetworkState {
     return down;
   }
 
-  private static boolean isOnSubnet(InetAddress address, InterfaceAddress own) {
+  private static boolean isOnSubnet(InetAddress address, InterfaceAddress interfaceAddress) {
     byte[] one = address.getAddress();
-    byte[] other = own.getAddress().getAddress();
-    int hostBits = one.length * Byte.SIZE - own.getNetworkPrefixLength();
+    byte[] other = interfaceAddress.getAddress().getAddress();
+    int hostBits = one.length * Byte.SIZE - interfaceAddress.getNetworkPrefixLength();
     return one.length == other.length
         && new BigInteger(1, one).xor(new BigInteger(1, other)).bitLength() <= hostBits;
   }

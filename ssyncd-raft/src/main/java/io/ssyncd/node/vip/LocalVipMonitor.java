@@ -120,8 +120,8 @@ public final class LocalVipMonitor implements AutoCloseable {
     }
   }
 
-  private void onNotification(VrrpNotification line) {
-    if (states != null && states.applyNotification(line)) {
+  private void onNotification(VrrpNotification notification) {
+    if (states != null && states.applyNotification(notification)) {
       pollLoop.execute(this::poll);
       var unused = pollLoop.schedule(REPOLL_DELAY, this::poll);
     }

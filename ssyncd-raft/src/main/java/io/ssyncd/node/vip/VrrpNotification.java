@@ -6,12 +6,12 @@ import java.util.regex.Pattern;
 /**
  * One notification from keepalived's notify FIFO, such as {@code INSTANCE "VI_1" MASTER 198}.
  *
- * @param group whether the line describes a sync group, whose instances are reported separately
+ * @param isSyncGroup whether the line describes a sync group, whose instances are reported separately
  * @param name the name of the instance or group
  * @param state the state that it entered
  * @param priority its effective priority, from 0 to 255
  */
-record VrrpNotification(boolean group, String name, VrrpState state, int priority) {
+record VrrpNotification(boolean isSyncGroup, String name, VrrpState state, int priority) {
   /**
    * The maximum length of a VRRP instance name. keepalived has no such limit, but the line buffer
    * does.

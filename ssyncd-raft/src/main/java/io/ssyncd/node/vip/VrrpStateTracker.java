@@ -74,18 +74,18 @@ final class VrrpStateTracker {
    *
    * @return whether the state of a monitored instance changed
    */
-  synchronized boolean applyNotification(VrrpNotification line) {
-    if (line.group()
-        || !monitoredInstances.isEmpty() && !monitoredInstances.contains(line.name())) {
+  synchronized boolean applyNotification(VrrpNotification notification) {
+    if (notification.isSyncGroup()
+        || !monitoredInstances.isEmpty() && !monitoredInstances.contains(notification.name())) {
       return false;
     }
     reportsPriorities |=
-        line.state() == VrrpState.BACKUP_PRIORITY || line.state() == VrrpState.MASTER_PRIORITY;
-    if (line.state() == VrrpState.BACKUP_PRIORITY) {
-      var unused = priorities.computeIfPresent(line.name(), (name, before) -> line.priority());
+        notification.state() == VrrpState.BACKUP_PRIORITY || notification.state() == VrrpState.MASTER_PRIORITY;
+    if (notification.state() == VrrpState.BACKUP_PRIORITY) {
+      var unused = priorities.computeIfPresent(notification.name(), (name, before) -> notification.priority());
       return false;
     }
-    boolean ends = line.state() == VrrpState.STOP;
+    boolean ends = notification.state() == VrrpState.STOP;
     if (stopReported && !ends) {
       lastStates.clear();
       priorities.clear();
@@ -93,48 +93,48 @@ final class VrrpStateTracker {
     }
     stopReported = ends;
     anyReported = true;
-    if (line.state() == VrrpState.DELETED) {
-      boolean known = lastStates.remove(line.name()) != null;
-      priorities.remove(line.name());
+    if (notification.state() == VrrpState.DELETED) {
+      boolean known = lastStates.remove(notification.name()) != null;
+      priorities.remove(notification.name());
       if (known) {
-        logStateChange(line);
+        logStateChange(notification);
       }
       return known;
     }
-    if (!lastStates.containsKey(line.name()) && lastStates.size() >= MAX_INSTANCES) {
+    if (!lastStates.containsKey(notification.name()) && lastStates.size() >= MAX_INSTANCES) {
       long times = instanceLimitLog.toSay(System.nanoTime());
       if (times > 0) {
         log.warn(
             "Ignoring VRRP instance {}: the limit of {} instances is reached ({} occurrences since"
                 + " the last warning).",
-            line.name(),
+            notification.name(),
             MAX_INSTANCES,
             times);
       }
       return false;
     }
-    if (line.state().isMaster()) {
+    if (notification.state().isMaster()) {
       masterNanos = System.nanoTime();
     }
-    priorities.put(line.name(), line.priority());
-    VrrpState before = lastStates.put(line.name(), line.state());
-    if (before == line.state()) {
+    priorities.put(notification.name(), notification.priority());
+    VrrpState before = lastStates.put(notification.name(), notification.state());
+    if (before == notification.state()) {
       return false;
     }
-    logStateChange(line);
+    logStateChange(notification);
     return true;
   }
 
-  private void logStateChange(VrrpNotification line) {
+  private void logStateChange(VrrpNotification notification) {
     changes
         .toSay(System.nanoTime())
         .ifPresent(
             suppressed ->
                 log.info(
                     "keepalived reports that {} is {} with priority {}{}.",
-                    line.name(),
-                    line.state(),
-                    line.priority(),
+                    notification.name(),
+                    notification.state(),
+                    notification.priority(),
                     suppressed == 0
                         ? ""
                         : " (" + suppressed + " earlier changes were not logged)"));

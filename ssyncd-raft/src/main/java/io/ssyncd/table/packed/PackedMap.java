@@ -127,14 +127,14 @@ public final class PackedMap {
     return true;
   }
 
-  /** Returns the record with the given key, decoded by {@code reader}, or null if there is none. */
-  public <T> @Nullable T get(byte[] key, RecordDecoder<T> reader) {
+  /** Returns the record with the given key, decoded by {@code decoder}, or null if there is none. */
+  public <T> @Nullable T get(byte[] key, RecordDecoder<T> decoder) {
     int keyHash = (int) hash.hash(key, 0, key.length);
     byte[] segment = segments[segmentIndex(keyHash)];
     int found = PackedSegment.find(segment, keyHash, key, key.length);
     return found < 0
         ? null
-        : reader.read(
+        : decoder.read(
             segment,
             PackedSegment.recordOffset(segment, found),
             PackedSegment.recordLength(segment, found));

@@ -122,13 +122,13 @@ final class PackedSegment {
         && recordStartsWith(segment, recordIndex, other, length);
   }
 
-  static byte[] add(byte[] segment, int hash, byte[] from, int sourceOffset, int length) {
+  static byte[] add(byte[] segment, int keyHash, byte[] source, int sourceOffset, int length) {
     int count = recordCount(segment);
     int end = usedBytes(segment) + length;
     byte[] to = resizeToFit(segment, count + 1, end);
-    writeSlot(to, count, hash, end);
+    writeSlot(to, count, keyHash, end);
     INT.set(to, COUNT_AT, count + 1);
-    System.arraycopy(from, sourceOffset, to, to.length - end, length);
+    System.arraycopy(source, sourceOffset, to, to.length - end, length);
     return to;
   }
 
@@ -169,12 +169,12 @@ final class PackedSegment {
   }
 
   /**
-   * Returns a segment with space for {@code records} records that total {@code length} bytes. The
+   * Returns a segment with space for {@code newRecordCount} records that total {@code length} bytes. The
    * given segment is reused unless it is too small or would be more than half empty. In those
    * cases, a resized copy is returned.
    */
-  private static byte[] resizeToFit(byte[] segment, int records, int length) {
-    int needed = SLOTS_AT + records * SLOT_BYTES + length;
+  private static byte[] resizeToFit(byte[] segment, int newRecordCount, int totalRecordBytes) {
+    int needed = SLOTS_AT + newRecordCount * SLOT_BYTES + totalRecordBytes;
     if (needed <= segment.length && needed >= segment.length / 2) {
       return segment;
     }

@@ -274,7 +274,7 @@ class AtomixGuardsTest {
   }
 
   @Test
-  void startErrorNamesAddressInUse() throws Exception {
+  void startFailsAndReportsAddressIfPortIsInUse() throws Exception {
     try (LogCluster cluster = cluster(3)) {
       LogConfig.MemberAddress address = cluster.config("m1").self();
       try (ServerSocket taken =
@@ -289,7 +289,7 @@ class AtomixGuardsTest {
   }
 
   @Test
-  void startErrorNamesDataDirectoryThatIsAFile() throws Exception {
+  void startFailsAndReportsPathIfDataDirectoryIsAFile() throws Exception {
     try (LogCluster cluster = cluster(1)) {
       Files.writeString(directory.resolve("m1"), "not a directory");
       assertThatExceptionOfType(LogRefusedException.class)
@@ -299,7 +299,7 @@ class AtomixGuardsTest {
   }
 
   @Test
-  void aDirectoryOfAnotherMemberIsRefused() throws Exception {
+  void refusesToStartWithDataDirectoryOfAnotherMember() throws Exception {
     try (LogCluster cluster = cluster(2)) {
       cluster.start("m1");
       cluster.kill("m1");

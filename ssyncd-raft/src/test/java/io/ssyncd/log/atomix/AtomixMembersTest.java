@@ -172,7 +172,7 @@ class AtomixMembersTest extends MembersContract {
    * membership must replace the announced one.
    */
   @Test
-  void rollsBackMembershipChangeUnknownToNewLeader() throws Exception {
+  void followerDiscardsMembershipChangeThatNewLeaderLacks() throws Exception {
     try (LogCluster cluster =
         new LogCluster(clusterDirectory, 3, this::create, this::kill).startAll()) {
       cluster.leader().propose("one");

@@ -277,7 +277,7 @@ class DamagedFilesTest {
 
   /** A power loss just after a log segment is created leaves a file that contains only zeros. */
   @Test
-  void deletesEmptyNewSegment() throws Exception {
+  void deletesZeroFilledLogSegmentOnStart() throws Exception {
     Path dataDirectory = copy(0);
     Files.write(dataDirectory.resolve("ssyncd-9.log"), new byte[AtomixTuning.MIN_SEGMENT_BYTES]);
     assertThat(isStartRefused(dataDirectory, "")).isFalse();

@@ -18,7 +18,7 @@ class LogThreadLeakTest {
   @TempDir Path directory;
 
   @Test
-  void noThreadIsLeftBehind() throws Exception {
+  void stoppedOrKilledMembersLeaveNoThreadsRunning() throws Exception {
     try (LogCluster cluster =
         new LogCluster(
                 directory,

@@ -192,7 +192,7 @@ class PairedLogsTest {
   }
 
   @Test
-  void forcingNewClusterWorksWithEmptyDirectory() throws Exception {
+  void canForceNewClusterWhenDataDirectoryIsEmpty() throws Exception {
     AtomixLog log = startSingleMember("pair-1", "a", 1, true);
     propose(log, "first");
     assertThat(names(log)).containsExactly("a");

@@ -177,7 +177,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
                 counters,
                 halt));
     context.setElectionTimeout(election);
-    guards.setEligibility(
+    guards.setElectionEligibility(
         new ElectionEligibility(
             context,
             new ConfigurationTracker(config, context),
@@ -386,7 +386,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
 
   public void tick() throws TimeoutException {
     new ServerThread(context)
-        .runAndWait(taker::finishPendingSnapshotOrStartIfDue, Duration.ofSeconds(10));
+        .runAndWait(taker::finalizeOrStartSnapshotIfNeeded, Duration.ofSeconds(10));
   }
 
   public void heartbeat(String leader, long term) throws Exception {

@@ -73,7 +73,7 @@ class AtomicFileTest {
   }
 
   @Test
-  void replaceWithModeDoesNotFollowALeftoverLink() throws IOException {
+  void replaceWithModeFailsIfTemporaryFileIsASymlink() throws IOException {
     Files.createSymbolicLink(temporary, file);
     assertThatThrownBy(() -> AtomicFile.replaceWithMode(file, temporary, NEW, "rw-------"))
         .isInstanceOf(FileAlreadyExistsException.class);

@@ -149,7 +149,7 @@ class LeaderClockOffsetTest {
    * so no single offset fits both.
    */
   @Test
-  void appliesNoOffsetToLeaderWhoseClockJumped() {
+  void offsetStaysZeroWhenLeadersClockJumps() {
     observeIngestingLeader("a", Duration.ZERO);
     advanceClocks(Duration.ofSeconds(1));
     observeIngestingLeader("a", Duration.ofHours(1));

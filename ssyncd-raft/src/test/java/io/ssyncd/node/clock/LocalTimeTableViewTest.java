@@ -27,7 +27,7 @@ class LocalTimeTableViewTest {
 
   private static OptionalLong watermark(Scope scope, long ownErrorMs, long leadersErrorMs) {
     HostClock clock = new HostClock(() -> NOW_MS + ownErrorMs, () -> 0);
-    clock.setPeerClocks(List.of(NOW_MS + leadersErrorMs, NOW_MS, NOW_MS, NOW_MS));
+    clock.setPeerClockOffsets(List.of(NOW_MS + leadersErrorMs, NOW_MS, NOW_MS, NOW_MS));
     return new LocalTimeTableView(TABLE, () -> leadersErrorMs - ownErrorMs, clock)
         .clearedOrPurgedAtMs(scope);
   }

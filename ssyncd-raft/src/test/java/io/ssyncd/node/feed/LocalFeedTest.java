@@ -104,7 +104,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void writeOfOneTableClearsOnlyThatTablesWarning() {
+  void successfulWriteOfOneTableKeepsWarningAboutAnotherTable() {
     completeWrite(true, missingTableReport("T", 1), missingTableReport("U", 1));
     completeWrite(false, missingTableReport("U", 0));
     assertThat(warnings()).containsExactly("sink-partial");
@@ -145,7 +145,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void manualWriteDoesNotDisturbStatusOfConcurrentRestore() throws Exception {
+  void writeCommandAndFailoverWriteBothSucceedIfTheyOverlap() throws Exception {
     CountDownLatch first = new CountDownLatch(1);
     CountDownLatch second = new CountDownLatch(1);
     pound.gate = first;
@@ -167,7 +167,7 @@ class LocalFeedTest {
   /** Regression test: a follower's write that timed out was retried forever without a warning. */
   @ParameterizedTest
   @EnumSource
-  void writeToPoundFailsOnTimeoutWhateverTriggeredIt(FeedWriter.WriteTrigger purpose) {
+  void everyKindOfWriteToPoundFailsOnTimeout(FeedWriter.WriteTrigger purpose) {
     LocalFeed shortTimeoutFeed =
         new LocalFeed(
             F1, pound, null, new NodeLoop("timer"), Duration.ofMillis(20), new FeedCounters());

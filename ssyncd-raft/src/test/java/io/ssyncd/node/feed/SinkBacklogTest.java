@@ -39,7 +39,7 @@ class SinkBacklogTest {
   }
 
   @Test
-  void needsAnotherWriteIfProxyLosesSessionsDuringWrite() {
+  void memberIsNotReadyIfProxyLosesSessionsDuringWrite() {
     SinkBacklog.CountersAtWriteStart write = backlog.onWriteStarted(0);
     backlog.markAllRecordsUnwritten();
     backlog.onWriteSucceeded(write, 0, 0);

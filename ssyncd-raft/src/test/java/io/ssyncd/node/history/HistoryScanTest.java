@@ -98,7 +98,7 @@ class HistoryScanTest {
   }
 
   @Test
-  void historyOmitsFormerLeadersBatchAfterLogCompaction() {
+  void historyOmitsDeposedLeadersChangesEvenIfLogWasCompacted() {
     scan.restartScanAtIndex(100);
     sequence = 5;
     processBatch(101, 50, put(1, 10));
@@ -109,7 +109,7 @@ class HistoryScanTest {
   }
 
   @Test
-  void historyListsClearAndRestoreCommandsButOmitsNoOps() {
+  void historyListsClearAndRestoreCommandsOnlyIfTheyChangeTheRecord() {
     openEpoch(1);
     processBatch(2, 1, new Mutation.Delete(KEY));
     processBatch(3, 1, put(1, 10));
@@ -139,7 +139,7 @@ class HistoryScanTest {
   }
 
   @Test
-  void purgeIsListedAsADelete() {
+  void historyShowsPurgedRecordAsDeleted() {
     openEpoch(1);
     processBatch(2, 1, put(1, 10));
     scan.processEntry(3, 3, new Entry.Purge(List.of(new Mutation.Delete(KEY)), 0, true));

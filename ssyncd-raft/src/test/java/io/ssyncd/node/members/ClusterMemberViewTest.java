@@ -117,8 +117,8 @@ class ClusterMemberViewTest {
     SuccessorSelector successors = new SuccessorSelector(members, "a", true, any -> 0);
     await().atMost(AWAIT_TIMEOUT).until(() -> members.balancersWithoutStatusMessage().isEmpty());
     var now = MemberReadiness.of(Map.of("http f1", Readiness.unavailable("its proxy is dead")));
-    assertThat(successors.isBetterPreparedThanSelf("b", now)).isTrue();
-    assertThat(successors.isBetterPreparedThanSelf("a", now)).isFalse();
-    assertThat(successors.isBetterPreparedThanSelf("b", MemberReadiness.of(Map.of()))).isFalse();
+    assertThat(successors.isMoreReadyForFailoverThanThisMember("b", now)).isTrue();
+    assertThat(successors.isMoreReadyForFailoverThanThisMember("a", now)).isFalse();
+    assertThat(successors.isMoreReadyForFailoverThanThisMember("b", MemberReadiness.of(Map.of()))).isFalse();
   }
 }

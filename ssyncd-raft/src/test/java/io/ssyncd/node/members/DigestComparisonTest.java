@@ -58,7 +58,7 @@ class DigestComparisonTest {
         DigestComparison.of(
             List.of(memberDigest("a", 7, A), memberDigest("b", 7, B, true, true)), 0);
     assertThat(results(report)).containsExactly(Result.DIFFERS, Result.EQUAL);
-    assertThat(DigestComparison.describeDifference(report)).isEqualTo("a versus b");
+    assertThat(DigestComparison.describeDigestMismatch(report)).isEqualTo("a versus b");
   }
 
   @Test
@@ -89,7 +89,7 @@ class DigestComparisonTest {
     assertThat(report.scopes().get(0).members())
         .extracting(DigestReport.ScopeDigest::result)
         .containsExactly(Result.EQUAL, Result.DIFFERS, Result.UNKNOWN);
-    assertThat(DigestComparison.describeDifference(report)).endsWith("in http f1");
+    assertThat(DigestComparison.describeDigestMismatch(report)).endsWith("in http f1");
   }
 
   @Test

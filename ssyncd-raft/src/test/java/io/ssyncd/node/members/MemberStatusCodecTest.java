@@ -117,7 +117,7 @@ class MemberStatusCodecTest {
    * would appear to differ.
    */
   @Test
-  void ignoresConfigurationDigestsOfTheFirstRelease() {
+  void ignoresConfigurationDigestsSentByFirstRelease() {
     byte[] ofTheFirst = {1, 5, 0, 5, 2, 'f', '1', 'a', 'b'};
     assertThat(MemberStatusCodec.decode(ofTheFirst).configurations()).isEmpty();
     byte[] ofOurs = {1, 11, 0, 5, 2, 'f', '1', 'a', 'b'};

@@ -77,7 +77,7 @@ class ReleasedBytesTest {
 
   @ParameterizedTest
   @MethodSource("releases")
-  void snapshotOfEarlierReleaseRestoresRecordedState(String release) throws Exception {
+  void readsSnapshotWrittenByEarlierRelease(String release) throws Exception {
     SessionTable table = WireSamples.emptyTable();
     table.readSnapshot(new ByteArrayInputStream(bytes(release, "snapshot")));
     assertThat(table.digest()).isEqualTo(recorded(release).getProperty("digest"));

@@ -34,7 +34,7 @@ class MemberReadinessRankingTest {
           assertThat(MemberReadinessRanking.SUCCESSOR_ORDER.compare(a, b))
               .as("%s and %s", a, b)
               .isPositive();
-          assertThat(MemberReadinessRanking.isTargetWorseThanLeader(a, b))
+          assertThat(MemberReadinessRanking.isSuccessorWorseThanLeader(a, b))
               .as("%s and %s", a, b)
               .isFalse();
           assertThat(members)
@@ -70,7 +70,7 @@ class MemberReadinessRankingTest {
 
     assertThat(MemberReadinessRanking.isBetter(noFarm, noMaps)).isFalse();
     assertThat(MemberReadinessRanking.isBetter(noMaps, noFarm)).isFalse();
-    assertThat(MemberReadinessRanking.isTargetWorseThanLeader(noFarm, noMaps)).isTrue();
+    assertThat(MemberReadinessRanking.isSuccessorWorseThanLeader(noFarm, noMaps)).isTrue();
   }
 
   @Test
@@ -79,7 +79,7 @@ class MemberReadinessRankingTest {
     MemberReadiness noVip = GOOD.with(MemberReadiness.VIP, DEAD);
 
     assertThat(MemberReadinessRanking.hasFewerOutages(noFarm, noVip)).isTrue();
-    assertThat(MemberReadinessRanking.isTargetWorseThanLeader(noFarm, noVip)).isFalse();
+    assertThat(MemberReadinessRanking.isSuccessorWorseThanLeader(noFarm, noVip)).isFalse();
     assertThat(MemberReadinessRanking.SUCCESSOR_ORDER.compare(noFarm, noVip)).isPositive();
   }
 
@@ -97,7 +97,7 @@ class MemberReadinessRankingTest {
     MemberReadiness planned = member(DEAD.asIntendedByOperator(), FILLING.asIntendedByOperator());
 
     assertThat(MemberReadinessRanking.isBetter(GOOD, planned)).isFalse();
-    assertThat(MemberReadinessRanking.isTargetWorseThanLeader(planned, GOOD)).isFalse();
+    assertThat(MemberReadinessRanking.isSuccessorWorseThanLeader(planned, GOOD)).isFalse();
     assertThat(MemberReadinessRanking.SUCCESSOR_ORDER.compare(GOOD, planned)).isPositive();
     assertThat(MemberReadinessRanking.isBetter(GOOD, GOOD.with(MemberReadiness.CLUSTER, DEAD)))
         .isFalse();

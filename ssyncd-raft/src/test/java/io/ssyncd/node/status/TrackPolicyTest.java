@@ -99,7 +99,7 @@ class TrackPolicyTest {
     LogStatus alone = log(Role.CANDIDATE, null, false);
     assertThat(value(policy, FOLLOWER, alone, SECOND)).isEqualTo(-254);
     assertThat(value(policy, FOLLOWER, alone, 11 * SECOND)).isZero();
-    policy.onLocalReplicaRestored();
+    policy.onRecordsRestoredWithoutQuorum();
     assertThat(value(policy, FOLLOWER, alone, 12 * SECOND)).isEqualTo(50);
   }
 
@@ -122,17 +122,17 @@ class TrackPolicyTest {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     PromotionState.PromotionSnapshot verified = view(NodeState.VERIFIED, true, 0, true);
     TrackPolicy.TrackValue ready = new TrackPolicy.TrackValue(100, "written");
-    assertThat(policy.lowerWhileClusterHasNoRecords(ready, null, verified, SECOND))
+    assertThat(policy.lowerPriorityWhileClusterHasNoRecords(ready, null, verified, SECOND))
         .isEqualTo(ready);
-    assertThat(policy.lowerWhileClusterHasNoRecords(ready, "b may serve", verified, SECOND).value())
+    assertThat(policy.lowerPriorityWhileClusterHasNoRecords(ready, "b may serve", verified, SECOND).value())
         .isEqualTo(-254);
-    assertThat(policy.lowerWhileClusterHasNoRecords(ready, "b may serve", verified, 10 * SECOND))
+    assertThat(policy.lowerPriorityWhileClusterHasNoRecords(ready, "b may serve", verified, 10 * SECOND))
         .isEqualTo(
             new TrackPolicy.TrackValue(0, "the replicated state is still empty, and b may serve"));
     TrackPolicy.TrackValue alone = new TrackPolicy.TrackValue(50, "no majority");
     assertThat(
             policy
-                .lowerWhileClusterHasNoRecords(alone, "b may serve", FOLLOWER, 10 * SECOND)
+                .lowerPriorityWhileClusterHasNoRecords(alone, "b may serve", FOLLOWER, 10 * SECOND)
                 .value())
         .isZero();
   }

@@ -122,7 +122,7 @@ class TrackFileTest {
    * that is not ready.
    */
   @Test
-  void deletesAStaleTrackFileIfALowerValueCannotBeWritten() throws Exception {
+  void deletesTrackFileIfItsValueCannotBeLowered() throws Exception {
     Path file = directory.resolve("ready");
     TrackFile track = new TrackFile(file, () -> 0);
     track.write(100);
@@ -143,7 +143,7 @@ class TrackFileTest {
    * is full.
    */
   @Test
-  void fullDiskWarningPersistsIfTrackFileCanBeCreatedButNotReplaced() throws Exception {
+  void trackFileWarningPersistsWhileDiskIsFull() throws Exception {
     int mounted =
         new ProcessBuilder("mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", directory.toString())
             .start()
@@ -185,7 +185,7 @@ class TrackFileTest {
   }
 
   @Test
-  void writesExitValueThroughSymlinkOwnedBySameUser() throws Exception {
+  void writesShutdownValueThroughSymlinkOwnedBySameUser() throws Exception {
     Path kept = directory.resolve("kept");
     Path link = Files.createSymbolicLink(directory.resolve("ready.stopped"), kept);
     new TrackFile(directory.resolve("ready"), () -> -254).write(100);

@@ -80,7 +80,7 @@ class WarningCatalogueTest {
   }
 
   @Test
-  void adviceTakesPoundPidFromWarningFieldNotFromText() {
+  void adviceUsesStoredPoundPidInsteadOfParsingWarningText() {
     WarningCatalogue deaf = WarningCatalogue.POUND_DEAF;
     WarningField.FieldValue pid = WarningField.PID.withValue(4711);
 

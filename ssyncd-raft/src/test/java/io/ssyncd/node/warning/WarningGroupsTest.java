@@ -81,7 +81,7 @@ class WarningGroupsTest {
    * stack.
    */
   @Test
-  void everyWarningAppearsExactlyOnce() {
+  void everyWarningAppearsInExactlyOneGroup() {
     long seed = 32;
     Random random = new Random(seed);
     List<Warning> all = new ArrayList<>();

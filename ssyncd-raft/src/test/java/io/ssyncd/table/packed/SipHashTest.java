@@ -19,7 +19,7 @@ class SipHashTest {
     "16, 8972188433a5c5b7",
     "41, 908a3a97a6d37669"
   })
-  void matchesReferenceHashesAtANonZeroOffset(int length, String expected) {
+  void hashOfArraySliceMatchesReferenceValue(int length, String expected) {
     byte[] bytes = new byte[length + 5];
     for (int i = 0; i < length; i++) {
       bytes[3 + i] = (byte) i;

@@ -122,7 +122,7 @@ final class NftMapSync {
    * Updates the sample that is used to detect lost elements: adds the replicated elements that are
    * now in the map, and drops the deleted ones.
    */
-  void updateSampleUsedToDetectLostElements(WrittenNftElementSample sample) {
+  void updateSampleOfWrittenElements(WrittenNftElementSample sample) {
     sample.recordWrite(
         existing.values().stream().filter(each -> wanted.containsKey(each.key())), dropped);
   }
@@ -211,7 +211,7 @@ final class NftMapSync {
           () ->
               NftElementFormatter.formatElement(map, each)
                   + ": "
-                  + describeWriteReason(existing.get(each.key())));
+                  + describeWhyElementNeedsWriting(existing.get(each.key())));
     }
     if (known == existing.size()) {
       return;
@@ -257,11 +257,11 @@ final class NftMapSync {
     }
   }
 
-  private String describeWriteReason(@Nullable Element current) {
-    return current == null
+  private String describeWhyElementNeedsWriting(@Nullable Element localElement) {
+    return localElement == null
         ? "the element is missing from the local map"
         : "the local element ("
-            + NftElementFormatter.formatValue(map, current)
+            + NftElementFormatter.formatValue(map, localElement)
             + ") is older than the replicated one";
   }
 

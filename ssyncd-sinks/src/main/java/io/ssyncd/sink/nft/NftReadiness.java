@@ -230,7 +230,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     }
     try {
       return recentTables.names().stream()
-          .flatMap(name -> scopes.targetMaps(Scope.table(name)).stream())
+          .flatMap(name -> scopes.destinationMapsFor(Scope.table(name)).stream())
           .map(map -> tableNameOfMap(map.name()))
           .collect(Collectors.toSet());
     } catch (NoSuchFileException e) {

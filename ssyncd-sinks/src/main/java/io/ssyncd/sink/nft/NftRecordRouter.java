@@ -59,12 +59,12 @@ final class NftRecordRouter {
   }
 
   /** Returns the maps into which the records of the given map or xt_recent table are written. */
-  Set<Scope> targetMaps(Scope scope) {
-    if (scope.kind() == Kind.NFT) {
-      return Set.of(scope);
+  Set<Scope> destinationMapsFor(Scope sourceTableOrMap) {
+    if (sourceTableOrMap.kind() == Kind.NFT) {
+      return Set.of(sourceTableOrMap);
     }
     return recent.entrySet().stream()
-        .filter(each -> each.getValue().matchesXtRecentTablePattern(scope))
+        .filter(each -> each.getValue().matchesXtRecentTablePattern(sourceTableOrMap))
         .map(each -> new Scope(Kind.NFT, each.getKey()))
         .collect(Collectors.toSet());
   }
@@ -73,9 +73,9 @@ final class NftRecordRouter {
    * Returns the names of the nftables maps that have replicated records and are selected by the
    * {@code nft.maps} setting.
    */
-  Set<String> mapsWithRecords(TableView cluster) {
+  Set<String> mapsWithRecords(TableView replicatedState) {
     Set<Scope> maps = new HashSet<>();
-    cluster.counts().keySet().forEach(scope -> maps.addAll(targetMaps(scope)));
+    replicatedState.counts().keySet().forEach(scope -> maps.addAll(destinationMapsFor(scope)));
     return maps.stream()
         .map(Scope::name)
         .filter(this::isMapSelectedInConfig)
@@ -86,8 +86,8 @@ final class NftRecordRouter {
    * Returns the number of replicated records for a map. A client that is in two xt_recent tables
    * counts twice.
    */
-  int countRecords(String map, TableView cluster) {
-    return cluster.counts().getOrDefault(new Scope(Kind.NFT, map), 0)
-        + findXtRecentConverterForMap(map).map(clients -> clients.countEntries(cluster)).orElse(0);
+  int countRecords(String map, TableView replicatedState) {
+    return replicatedState.counts().getOrDefault(new Scope(Kind.NFT, map), 0)
+        + findXtRecentConverterForMap(map).map(clients -> clients.countEntries(replicatedState)).orElse(0);
   }
 }

@@ -37,19 +37,19 @@ record NftRecordsToWrite(
    * Returns the records that changed since the last write, or all records if a full scan is
    * cheaper.
    *
-   * @param before the records that the last write left in the map, or empty if they are unknown
+   * @param lastWrittenRecords the records that the last write left in the map, or empty if they are unknown
    */
   static NftRecordsToWrite selectChangedSinceLastWrite(
-      Map<SessionKey, SessionRecord> before, Map<SessionKey, SessionRecord> records) {
+      Map<SessionKey, SessionRecord> lastWrittenRecords, Map<SessionKey, SessionRecord> records) {
     List<SessionRecord> changed = new ArrayList<>();
     List<OpaqueKey> deletedKeys = new ArrayList<>();
     records.forEach(
         (key, record) -> {
-          if (!Objects.equals(record, before.get(key))) {
+          if (!Objects.equals(record, lastWrittenRecords.get(key))) {
             changed.add(record);
           }
         });
-    before
+    lastWrittenRecords
         .keySet()
         .forEach(
             key -> {
@@ -57,7 +57,7 @@ record NftRecordsToWrite(
                 deletedKeys.add(opaqueKey);
               }
             });
-    return before.isEmpty()
+    return lastWrittenRecords.isEmpty()
             || (changed.size() + deletedKeys.size()) * FULL_SCAN_RATIO > records.size()
         ? selectAll(records.values())
         : new NftRecordsToWrite(changed, Optional.of(deletedKeys), records.size() - changed.size());

@@ -81,8 +81,8 @@ public final class NftSink implements SessionSink {
   }
 
   /** Checks for maps that have replicated elements but do not exist on this host. */
-  void checkForMissingMaps(TableView table) {
-    missingMapsWarning = warningChecker.findMissingMaps(table, missingMapsWarning);
+  void checkForMissingMaps(TableView replicatedState) {
+    missingMapsWarning = warningChecker.findMissingMaps(replicatedState, missingMapsWarning);
   }
 
   /** Returns the warning from the last check for missing maps, if there was one. */
@@ -165,7 +165,7 @@ public final class NftSink implements SessionSink {
     NftDesiredElements wanted =
         new NftDesiredElements(map, order.table(), only, Optional.empty(), tally);
     return new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally)
-        .syncMapAndEstimateElementCount(backends.readValidBackendFilter(map, kernelMaps, tally));
+        .syncMapAndEstimateElementCount(backends.loadPredicateForValidBackends(map, kernelMaps, tally));
   }
 
   /**
@@ -175,7 +175,7 @@ public final class NftSink implements SessionSink {
   private WriteOrder replaceXtRecentTablesWithMaps(WriteOrder order) {
     Set<Scope> wanted =
         order.scopes().stream()
-            .flatMap(scope -> scopes.targetMaps(scope).stream())
+            .flatMap(scope -> scopes.destinationMapsFor(scope).stream())
             .collect(Collectors.toSet());
     return new WriteOrder(
         order.table(), wanted, order.dryRun(), order.force(), order.fence(), order.routine());
@@ -267,11 +267,11 @@ public final class NftSink implements SessionSink {
         new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally);
     long elements =
         write.syncMapAndEstimateElementCount(
-            backends.readValidBackendFilter(map, kernelMaps, tally));
+            backends.loadPredicateForValidBackends(map, kernelMaps, tally));
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
-      write.updateSampleUsedToDetectLostElements(written.sampleFor(map));
+      write.updateSampleOfWrittenElements(written.sampleFor(map));
     }
     warnOfTypeMismatchOrNearlyFullMap(map, Math.max(elements, records.size()), report);
     return Optional.of(order.routine() ? report : logReport(report));
@@ -374,7 +374,7 @@ public final class NftSink implements SessionSink {
    * Returns whether this host writes the entries of the given xt_recent table into an nftables map.
    */
   boolean isXtRecentTableWrittenToNftMap(Scope sourceScope) {
-    return sourceScope.kind() != Kind.NFT && !scopes.targetMaps(sourceScope).isEmpty();
+    return sourceScope.kind() != Kind.NFT && !scopes.destinationMapsFor(sourceScope).isEmpty();
   }
 
   /**

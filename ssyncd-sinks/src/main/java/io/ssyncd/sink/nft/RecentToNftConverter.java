@@ -74,8 +74,8 @@ final class RecentToNftConverter {
   }
 
   /** Returns the total number of replicated entries in the matching xt_recent tables. */
-  int countEntries(TableView cluster) {
-    return cluster.counts().entrySet().stream()
+  int countEntries(TableView replicatedState) {
+    return replicatedState.counts().entrySet().stream()
         .filter(each -> matchesXtRecentTablePattern(each.getKey()))
         .mapToInt(Map.Entry::getValue)
         .sum();
@@ -86,15 +86,15 @@ final class RecentToNftConverter {
    * different IP version than the map are skipped. An element's value is the firewall mark of the
    * backend that the client used last.
    */
-  Collection<NftEntry> convert(MapShape map, TableView cluster) {
+  Collection<NftEntry> convert(MapShape map, TableView replicatedState) {
     int length = map.key().bytes();
     Map<Bytes, NftEntry> latest = new HashMap<>();
-    for (Scope scope : cluster.counts().keySet()) {
+    for (Scope scope : replicatedState.counts().keySet()) {
       if (!matchesXtRecentTablePattern(scope)) {
         continue;
       }
       Bytes mark = markToBytes(parseFirewallMarkFromTableName(scope.name()).orElseThrow());
-      for (SessionRecord record : cluster.records(scope)) {
+      for (SessionRecord record : replicatedState.records(scope)) {
         if (record instanceof RecentEntry entry && entry.key().address().length() == length) {
           NftEntry element =
               new NftEntry(
@@ -113,12 +113,12 @@ final class RecentToNftConverter {
   }
 
   /** Returns the number of entries whose IP version differs from that of the map's keys. */
-  int countEntriesWithMismatchedIpVersion(MapShape map, TableView cluster) {
+  int countEntriesWithMismatchedIpVersion(MapShape map, TableView replicatedState) {
     int length = map.key().bytes();
     return (int)
-        cluster.counts().keySet().stream()
+        replicatedState.counts().keySet().stream()
             .filter(this::matchesXtRecentTablePattern)
-            .flatMap(scope -> cluster.records(scope).stream())
+            .flatMap(scope -> replicatedState.records(scope).stream())
             .filter(
                 record ->
                     record instanceof RecentEntry entry && entry.key().address().length() != length)
@@ -134,9 +134,9 @@ final class RecentToNftConverter {
    * Finds the xt_recent entry from which the nftables element would be converted, and returns when
    * the cluster deleted that entry. Returns empty if no deletion is known.
    */
-  OptionalLong deletionTimeOfMatchingXtRecentEntryMs(NftEntry element, TableView cluster) {
+  OptionalLong deletionTimeOfMatchingXtRecentEntryMs(NftEntry element, TableView replicatedState) {
     String mark = Integer.toHexString(ByteBuffer.wrap(element.data().toArray()).getInt());
-    return cluster.droppedAtMs(new RecentKey(namePrefix + mark + nameSuffix, element.key()));
+    return replicatedState.droppedAtMs(new RecentKey(namePrefix + mark + nameSuffix, element.key()));
   }
 
   /** Returns the configured table name pattern. */

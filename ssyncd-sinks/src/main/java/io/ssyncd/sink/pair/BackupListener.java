@@ -146,7 +146,7 @@ public final class BackupListener implements AutoCloseable {
         counters.frameCount(),
         counters.unsentChangeCountsByReason(),
         counters.disconnectsByReason(),
-        counters.hasSentSessionsOfMultiServiceListener());
+        counters.hasSentSeveralServicesOfOneListener());
   }
 
   /** Returns the current warnings about legacy backups. May be called from any thread. */
@@ -172,7 +172,7 @@ public final class BackupListener implements AutoCloseable {
                   + " session changes were not sent to legacy backups, because this host's"
                   + " pound.cfg lacks their service or backend."));
     }
-    if (counters.hasSentSessionsOfMultiServiceListener() && !connections.isEmpty()) {
+    if (counters.hasSentSeveralServicesOfOneListener() && !connections.isEmpty()) {
       all.add(
           WarningCatalogue.OLD_BACKUP_SERVICES.createWarning(
               "A Pound listener has sessions in several services, but a legacy backup stores the"
@@ -277,7 +277,7 @@ public final class BackupListener implements AutoCloseable {
     // Subscribe before the full dump starts, so that no change is missed between the dump and the
     // stream of changes.
     changes.onApplied(connection);
-    log.info("The legacy backup {} has connected.", connection.name());
+    log.info("The legacy backup {} has connected.", connection.remoteAddressText());
     Threads.startDaemon("old-backup-hear", connection::receiveLoop);
     Threads.startDaemon("old-backup-tell", connection::sendLoop);
   }
@@ -301,7 +301,7 @@ public final class BackupListener implements AutoCloseable {
         counters.countDisconnect(why);
         log.warn(
             "Disconnected the legacy backup {} (reason: {}). It must reconnect to get a full dump.",
-            connection.name(),
+            connection.remoteAddressText(),
             why);
         connection.close();
       }

@@ -86,7 +86,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
     this.maxWaiting = maxWaiting;
   }
 
-  String name() {
+  String remoteAddressText() {
     return String.valueOf(socket.getRemoteSocketAddress());
   }
 
@@ -166,7 +166,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
       if (!closed.get()) {
         log.info(
             "Cannot read from the legacy backup {}, so its connection is closed: {}",
-            name(),
+            remoteAddressText(),
             e.getMessage());
       }
     } finally {
@@ -210,14 +210,14 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
       }
     } catch (IOException e) {
       if (!closed.get()) {
-        log.info("Lost the connection to the legacy backup {}: {}", name(), e.getMessage());
+        log.info("Lost the connection to the legacy backup {}: {}", remoteAddressText(), e.getMessage());
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (RuntimeException e) {
       log.error(
           "Unexpected error while sending to the legacy backup {}. Closing its connection.",
-          name(),
+          remoteAddressText(),
           e);
       recordDisconnectReason("bug");
     } finally {
@@ -236,14 +236,14 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
       for (Scope scope : table.counts().keySet()) {
         if ((scope.kind() == Kind.RECENT) == recent) {
           for (SessionRecord record : table.records(scope)) {
-            frames.put(record);
+            frames.sendPut(record);
             sent++;
           }
         }
       }
     }
     frames.flush();
-    log.info("Sent a full dump to the legacy backup {}: {} records.", name(), sent);
+    log.info("Sent a full dump to the legacy backup {}: {} records.", remoteAddressText(), sent);
   }
 
   private static void send(Entry entry, LegacyBackupFrameWriter frames)
@@ -268,7 +268,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
     if (disconnectReason == null) {
       disconnectReason = why;
       counters.countDisconnect(why);
-      log.warn("Disconnected the legacy backup {} (reason: {}).", name(), why);
+      log.warn("Disconnected the legacy backup {} (reason: {}).", remoteAddressText(), why);
     }
   }
 

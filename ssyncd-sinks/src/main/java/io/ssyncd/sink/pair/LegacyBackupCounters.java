@@ -32,7 +32,7 @@ final class LegacyBackupCounters {
     return frames.get();
   }
 
-  boolean hasSentSessionsOfMultiServiceListener() {
+  boolean hasSentSeveralServicesOfOneListener() {
     return multipleServicesSent;
   }
 

@@ -55,23 +55,23 @@ final class LegacyBackupFrameWriter {
     this.counters = counters;
   }
 
-  void put(SessionRecord record) throws IOException, InterruptedException {
+  void sendPut(SessionRecord record) throws IOException, InterruptedException {
     if (record instanceof HttpSession session) {
-      put(session);
+      sendPut(session);
     } else if (record instanceof RecentEntry entry) {
-      put(entry);
+      sendPut(entry);
     }
   }
 
-  private void put(HttpSession replicated) throws IOException {
-    HttpSession session = indexMapper.toLocalIndexes(replicated);
+  private void sendPut(HttpSession replicatedSession) throws IOException {
+    HttpSession session = indexMapper.toLocalIndexes(replicatedSession);
     if (session == null) {
       counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
     }
-    HttpSession other = indexMapper.findSameSessionUnderOtherKey(replicated.key());
-    boolean newer = other != null && other.lastAccessMs() > replicated.lastAccessMs();
-    if (newer || !checkSendableAndCountIfNot(PairEncoder.refusal(session))) {
+    HttpSession other = indexMapper.findSameSessionUnderOtherKey(replicatedSession.key());
+    boolean newer = other != null && other.lastAccessMs() > replicatedSession.lastAccessMs();
+    if (newer || !isSendableElseCountAsUnsent(PairEncoder.refusal(session))) {
       return;
     }
     detectListenerWithMultipleServices(session.key());
@@ -92,8 +92,8 @@ final class LegacyBackupFrameWriter {
     }
   }
 
-  private void put(RecentEntry entry) throws IOException, InterruptedException {
-    if (!checkSendableAndCountIfNot(PairEncoder.refusal(entry.key()))) {
+  private void sendPut(RecentEntry entry) throws IOException, InterruptedException {
+    if (!isSendableElseCountAsUnsent(PairEncoder.refusal(entry.key()))) {
       return;
     }
     long[] jiffies;
@@ -110,7 +110,7 @@ final class LegacyBackupFrameWriter {
 
   void sendMutation(Mutation mutation) throws IOException, InterruptedException {
     if (mutation instanceof Mutation.Put put) {
-      put(put.session());
+      sendPut(put.session());
     } else if (mutation instanceof Mutation.Delete delete) {
       sendDelete(delete.key());
     } else {
@@ -122,25 +122,25 @@ final class LegacyBackupFrameWriter {
     if (key instanceof HttpKey http) {
       sendDelete(http);
     } else if (key instanceof RecentKey recent
-        && checkSendableAndCountIfNot(PairEncoder.refusal(recent))) {
+        && isSendableElseCountAsUnsent(PairEncoder.refusal(recent))) {
       PairEncoder.entryGone(recent, flushIfFullAndGetBuffer());
       counters.countFrame();
     }
   }
 
-  private void sendDelete(HttpKey replicated) throws IOException {
-    HttpKey key = indexMapper.toLocalIndexes(replicated);
+  private void sendDelete(HttpKey replicatedKey) throws IOException {
+    HttpKey key = indexMapper.toLocalIndexes(replicatedKey);
     if (key == null) {
       counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
     }
-    HttpSession other = indexMapper.findSameSessionUnderOtherKey(replicated);
+    HttpSession other = indexMapper.findSameSessionUnderOtherKey(replicatedKey);
     if (other != null) {
       // A session can be replicated under two keys: one with its service's stable ID, and one with
       // the service's position in pound.cfg. Only one of the two was deleted, so send the remaining
       // session instead of a deletion.
-      put(other);
-    } else if (checkSendableAndCountIfNot(PairEncoder.refusal(key))) {
+      sendPut(other);
+    } else if (isSendableElseCountAsUnsent(PairEncoder.refusal(key))) {
       PairEncoder.sessionGone(key, flushIfFullAndGetBuffer());
       counters.countFrame();
     }
@@ -165,7 +165,7 @@ final class LegacyBackupFrameWriter {
     }
   }
 
-  private boolean checkSendableAndCountIfNot(Optional<String> unsendableReason) {
+  private boolean isSendableElseCountAsUnsent(Optional<String> unsendableReason) {
     unsendableReason.ifPresent(counters::countUnsendableChange);
     return unsendableReason.isEmpty();
   }

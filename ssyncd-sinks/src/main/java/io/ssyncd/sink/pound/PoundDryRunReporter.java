@@ -41,7 +41,7 @@ record PoundDryRunReporter(
     for (HttpSession session : plan.toWrite()) {
       tally.planned(
           "write",
-          () -> PoundWritePlan.describeSession(session) + ": " + describePoundState(session));
+          () -> PoundWritePlan.describeSession(session) + ": " + describeWhySessionNeedsWrite(session));
     }
     if (!listUnreplicatedSessions) {
       return;
@@ -64,7 +64,7 @@ record PoundDryRunReporter(
                             + ": the session is not in the replicated state"));
   }
 
-  private String describePoundState(HttpSession wanted) {
+  private String describeWhySessionNeedsWrite(HttpSession wanted) {
     HttpSession inPound = sessionsInPound.get(wanted.key(), dumpBeforeWrite);
     if (inPound == null) {
       return "the session is missing from Pound";

@@ -124,7 +124,7 @@ public final class PoundEndpoint implements Endpoint {
     this.monitor = new PoundMonitor(link);
     this.liveness =
         ReadinessPoller.withFixedInterval(
-            "the Pound of " + config.farm(), ReadinessPoller.INTERVAL, this::checkLiveness);
+            "the Pound of " + config.farm(), ReadinessPoller.INTERVAL, this::checkPoundHealthAndConfiguration);
     this.unmappableScan =
         new ReadinessPoller(
             "the sessions of " + config.farm(),
@@ -347,26 +347,26 @@ public final class PoundEndpoint implements Endpoint {
    * value. The real result depends on the current Raft role, and is available from {@link
    * UnmappableSessionDetector#readiness}.
    */
-  private Readiness scanUnmappableSessions(TableView table) {
-    unmappableSessions.scanIfNeeded(table);
+  private Readiness scanUnmappableSessions(TableView replicatedState) {
+    unmappableSessions.scanIfNeeded(replicatedState);
     return Readiness.READY;
   }
 
-  private Readiness checkLiveness(TableView table) {
-    return monitor.checkReadiness().worseOf(checkPoundConfigurationIsKnown(table));
+  private Readiness checkPoundHealthAndConfiguration(TableView replicatedState) {
+    return monitor.checkReadiness().worseOf(checkPoundConfigurationIsKnown(replicatedState));
   }
 
   /**
    * Reports this member as not ready if the configuration of its Pound is unknown, because no
    * session can then be written to Pound.
    */
-  private Readiness checkPoundConfigurationIsKnown(TableView table) {
+  private Readiness checkPoundConfigurationIsKnown(TableView replicatedState) {
     Optional<Warning> unknown = link.farm().unprepared();
     if (unknown.isPresent()) {
       return Readiness.notReady(
           "the configuration that Pound runs with is unknown (" + unknown.get().code() + ")");
     }
-    return link.farm().farm() == null && table.counts().containsKey(Scope.farm(config.farm()))
+    return link.farm().farm() == null && replicatedState.counts().containsKey(Scope.farm(config.farm()))
         ? Readiness.notReady("no pound.cfg is known for this farm (no-configuration)")
         : Readiness.READY;
   }

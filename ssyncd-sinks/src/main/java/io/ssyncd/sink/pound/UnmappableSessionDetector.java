@@ -162,10 +162,10 @@ final class UnmappableSessionDetector {
    * Determines whether the running Pound would accept the replicated sessions. Only one thread may
    * call this method.
    */
-  void scanIfNeeded(TableView table) {
+  void scanIfNeeded(TableView replicatedState) {
     PoundFarm farm = link.farm().running();
     Optional<String> leaders = leadersDigest;
-    SessionScanConditions inputs = new SessionScanConditions(farm, leaders, table.epoch());
+    SessionScanConditions inputs = new SessionScanConditions(farm, leaders, replicatedState.epoch());
     long now = System.nanoTime();
     boolean newLeader = scanned != null && scanned.leadershipPeriod() != inputs.leadershipPeriod();
     usedNanos
@@ -175,7 +175,7 @@ final class UnmappableSessionDetector {
     if (scanDue.getAndSet(false) || !inputs.equals(scanned) || asFollower.isProblem()) {
       scanned = inputs;
       updateWarningAndReadiness(
-          farm == null ? Map.of() : countRefusedSessions(table, farm, leaders));
+          farm == null ? Map.of() : countRefusedSessions(replicatedState, farm, leaders));
     }
   }
 

@@ -51,7 +51,7 @@ public final class ReadinessPoller implements AutoCloseable {
   @FunctionalInterface
   public interface Check extends Closeable {
     /** Returns the current readiness. An exception makes the member not ready. */
-    Readiness run(TableView table) throws IOException, InterruptedException;
+    Readiness run(TableView replicatedState) throws IOException, InterruptedException;
 
     @Override
     default void close() throws IOException {}
@@ -131,7 +131,7 @@ public final class ReadinessPoller implements AutoCloseable {
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
         long before = ProcessorTime.nanos();
         boolean first =
-            storeResultAndReturnWhetherItIsFirst(runCheck(beginCheckAndGetReplicatedState()));
+            finishCheck(runCheck(beginCheck()));
         // The pause before the next check grows with the CPU time of this check. Ignore the CPU
         // time of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
@@ -145,9 +145,9 @@ public final class ReadinessPoller implements AutoCloseable {
     }
   }
 
-  private Readiness runCheck(TableView current) throws InterruptedException {
+  private Readiness runCheck(TableView replicatedState) throws InterruptedException {
     try {
-      return check.run(current);
+      return check.run(replicatedState);
     } catch (IOException | RuntimeException | LinkageError e) {
       // The exception's message could contain paths or client data, so only the log gets it.
       Readiness failed = Readiness.notReady("the check of " + subject + " failed; see the log");
@@ -162,13 +162,13 @@ public final class ReadinessPoller implements AutoCloseable {
     return reported;
   }
 
-  private synchronized TableView beginCheckAndGetReplicatedState() {
+  private synchronized TableView beginCheck() {
     checking = true;
     return Objects.requireNonNull(table);
   }
 
   /** Stores the result of a check, and returns whether it was the first result. */
-  private synchronized boolean storeResultAndReturnWhetherItIsFirst(Readiness result) {
+  private synchronized boolean finishCheck(Readiness result) {
     boolean first = reported == null;
     if (first || lastWasProblem || !result.isProblem()) {
       reported = result;

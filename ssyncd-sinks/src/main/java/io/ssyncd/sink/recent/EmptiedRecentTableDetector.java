@@ -58,7 +58,7 @@ final class EmptiedRecentTableDetector {
       // Skip a locked table, because it is being written. The next poll checks it.
       if (table.lock().tryLock()) {
         try {
-          if (!isEmptied(table)) {
+          if (!hasBecomeEmpty(table)) {
             reported.remove(table.name());
           } else if (reported.add(table.name())) {
             log.info(
@@ -75,7 +75,7 @@ final class EmptiedRecentTableDetector {
     return found;
   }
 
-  private boolean isEmptied(KernelTable table) {
+  private boolean hasBecomeEmpty(KernelTable table) {
     try {
       return table.knownRows() > 0 && tables.files().isEmpty(table.name());
     } catch (NoSuchFileException e) {

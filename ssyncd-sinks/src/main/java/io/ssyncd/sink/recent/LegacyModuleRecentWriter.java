@@ -47,7 +47,7 @@ final class LegacyModuleRecentWriter extends StockModuleRecentWriter {
     if (planned.existingRow() != null) {
       remove(planned.address());
     }
-    restore(planned);
+    sendRestoreCommand(planned);
   }
 
   @Override
@@ -56,7 +56,7 @@ final class LegacyModuleRecentWriter extends StockModuleRecentWriter {
   }
 
   /** Writes one IPv4 entry, which must not exist in the table yet. */
-  void restore(PlannedEntry planned) throws IOException {
+  void sendRestoreCommand(PlannedEntry planned) throws IOException {
     buffer.clear();
     int first = Math.max(0, planned.entry().stamps() - MAX_STAMPS);
     PatchedModuleRecentWriter.appendLine(planned, first, moment, buffer);

@@ -60,7 +60,7 @@ final class PatchedModuleRecentWriter implements RecentEntryWriter {
    * firstTimestampIndex}.
    */
   static void appendLine(
-      PlannedEntry planned, int firstTimestampIndex, JiffiesMoment moment, ByteBuffer to) {
+      PlannedEntry planned, int firstTimestampIndex, JiffiesMoment clockReference, ByteBuffer to) {
     RecentEntry entry = planned.entry();
     to.put((byte) '*');
     planned.address().print(to);
@@ -68,7 +68,7 @@ final class PatchedModuleRecentWriter implements RecentEntryWriter {
     RecentAddress.decimal(entry.ttl(), to);
     for (int i = firstTimestampIndex; i < entry.stamps(); i++) {
       to.put((byte) ';');
-      RecentAddress.decimal(moment.toJiffies(entry.stampMs(i)), to);
+      RecentAddress.decimal(clockReference.toJiffies(entry.stampMs(i)), to);
     }
   }
 

@@ -14,12 +14,12 @@ final class RecentDryRunReporter {
   /**
    * Reports the rows that the plan would write, remove and keep.
    *
-   * @param moment converts jiffies to wall-clock time; null if the jiffies counter is unreadable
+   * @param clockReference converts jiffies to wall-clock time; null if the jiffies counter is unreadable
    */
   static void reportPlannedActions(
-      RecentWritePlan plan, @Nullable JiffiesMoment moment, ScopeReport.Tally tally) {
+      RecentWritePlan plan, @Nullable JiffiesMoment clockReference, ScopeReport.Tally tally) {
     for (PlannedEntry planned : plan.entriesToWrite()) {
-      tally.planned("write", () -> planned.address() + ": " + describeKernelState(planned, moment));
+      tally.planned("write", () -> planned.address() + ": " + describeWhyEntryNeedsWrite(planned, clockReference));
     }
     plan.obsoleteRows()
         .forEach(
@@ -43,15 +43,15 @@ final class RecentDryRunReporter {
                     "leave", () -> address + ": the entry is not in the replicated state"));
   }
 
-  private static String describeKernelState(PlannedEntry planned, @Nullable JiffiesMoment moment) {
+  private static String describeWhyEntryNeedsWrite(PlannedEntry planned, @Nullable JiffiesMoment clockReference) {
     RecentRow row = planned.existingRow();
     if (row == null) {
       return "the entry is missing from the kernel table";
     }
-    return moment == null
+    return clockReference == null
         ? "the kernel's entry is older"
         : "the kernel's entry is older by "
-            + (planned.entry().lastSeenMs() - moment.toWallMs(row.lastSeen()))
+            + (planned.entry().lastSeenMs() - clockReference.toWallMs(row.lastSeen()))
             + " ms";
   }
 }

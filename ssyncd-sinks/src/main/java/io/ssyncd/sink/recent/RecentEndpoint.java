@@ -91,7 +91,7 @@ public final class RecentEndpoint implements Endpoint {
 
   @Override
   public List<NodeStatus.QueueStatus> queues() {
-    return List.of(sink.removalQueueStatus());
+    return List.of(sink.expiredRowRemovalQueueStatus());
   }
 
   @Override

@@ -29,9 +29,9 @@ final class RecentFarmClientIndex {
   private record FarmClientKey(String farm, Bytes address) {}
 
   /** Builds the index from all replicated xt_recent tables. */
-  static RecentFarmClientIndex of(TableView table) {
+  static RecentFarmClientIndex of(TableView replicatedState) {
     Map<String, List<Scope>> farms = new HashMap<>();
-    for (Scope scope : table.counts().keySet()) {
+    for (Scope scope : replicatedState.counts().keySet()) {
       if (scope.kind() == Kind.RECENT) {
         farmKeyFromTableName(scope.name())
             .ifPresent(farm -> farms.computeIfAbsent(farm, f -> new ArrayList<>()).add(scope));
@@ -42,7 +42,7 @@ final class RecentFarmClientIndex {
         (farm, scopes) -> {
           scopes.forEach(
               scope ->
-                  table.records(scope).forEach(r -> index.indexEntryIfNewestForClient(farm, r)));
+                  replicatedState.records(scope).forEach(r -> index.indexEntryIfNewestForClient(farm, r)));
         });
     return index;
   }
@@ -76,7 +76,7 @@ final class RecentFarmClientIndex {
    * Returns when the client was last seen, if its most recent replicated entry is in another table
    * of the same farm.
    */
-  OptionalLong lastSeenInOtherTableMs(String table, Bytes address) {
+  OptionalLong clientLastSeenInOtherTableMs(String table, Bytes address) {
     RecentEntry last =
         farmKeyFromTableName(table)
             .map(farm -> latest.get(new FarmClientKey(farm, address)))

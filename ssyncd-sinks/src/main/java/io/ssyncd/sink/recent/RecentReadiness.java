@@ -157,19 +157,19 @@ final class RecentReadiness implements ReadinessPoller.Check {
    * its kernel evicted. The excess must therefore last 1 ms per row of capacity, and at least 1.5
    * s.
    */
-  private boolean isTooSmall(String name, int capacity, TableView table) {
-    Scope scope = Scope.table(name);
+  private boolean isTooSmall(String tableName, int capacity, TableView replicatedState) {
+    Scope scope = Scope.table(tableName);
     long now = nanoClock.getAsLong();
     long lagNanos = TimeUnit.MILLISECONDS.toNanos(Math.max(MIN_EVICTION_LAG_MS, capacity));
     EntryBeyondCapacity last = overflows.get(scope);
     if (last != null && now - last.sinceNanos() < lagNanos) {
       return last.fitsInLeaderTable();
     }
-    boolean keptByLeader = last != null && table.get(last.entry().key()) != null;
+    boolean keptByLeader = last != null && replicatedState.get(last.entry().key()) != null;
     long expiredMs =
-        tables.policy(name).persistence().map(tables::overUntil).orElse(Long.MIN_VALUE);
+        tables.policy(tableName).persistence().map(tables::overUntil).orElse(Long.MIN_VALUE);
     Optional<SessionRecord> newestExcess =
-        table.records(scope).stream()
+        replicatedState.records(scope).stream()
             .filter(entry -> entry.usedMs() > expiredMs)
             .sorted(Comparator.comparingLong(SessionRecord::usedMs).reversed())
             .skip(capacity)

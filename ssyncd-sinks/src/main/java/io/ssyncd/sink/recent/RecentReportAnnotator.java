@@ -32,7 +32,7 @@ final class RecentReportAnnotator {
    * Adds notes for entries that exceed the module's limits. Returns a warning text if the table is
    * too small for the entries.
    */
-  Optional<String> checkModuleLimits(List<RecentEntry> entries) {
+  Optional<String> reportExceededModuleLimits(List<RecentEntry> entries) {
     OptionalInt stamps = module.stampsPerEntry();
     int capacity = module.room();
     if (stamps.isPresent()) {
@@ -79,9 +79,9 @@ final class RecentReportAnnotator {
    * entries are skipped or removed.
    */
   void addNotesOnIncompleteRestore(RecentWritePlan plan, RecentWritePlan.PlanContext context) {
-    if (plan.removalsDueToClusterDeletionCount() > 0) {
+    if (plan.rowsDeletedInClusterCount() > 0) {
       tally.note(
-          plan.removalsDueToClusterDeletionCount()
+          plan.rowsDeletedInClusterCount()
               + " entries are removed from the kernel, because they are no longer in the replicated"
               + " state.");
     }
@@ -115,7 +115,7 @@ final class RecentReportAnnotator {
     long movedClients =
         plan.obsoleteRows().size()
             - plan.expiredRowsToRemoveCount()
-            - plan.removalsDueToClusterDeletionCount();
+            - plan.rowsDeletedInClusterCount();
     if (movedClients > 0) {
       tally.note(
           movedClients

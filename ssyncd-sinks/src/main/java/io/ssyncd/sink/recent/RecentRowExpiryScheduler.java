@@ -77,8 +77,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
    * Called at the start of each write to the xt_recent tables. Stores the replicated state, and
    * starts the periodic removal of expired rows if a lifetime is configured for any table.
    */
-  synchronized void onWriteStarted(TableView table) {
-    cluster = table;
+  synchronized void onWriteStarted(TableView replicatedState) {
+    cluster = replicatedState;
     boolean wanted =
         tables.config().policies().stream().anyMatch(policy -> policy.persistence().isPresent());
     if (wanted && thread == null && !closed) {
@@ -116,7 +116,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
   }
 
   /** Returns the number of pending removals, their limit and the overflow count. */
-  NodeStatus.QueueStatus status() {
+  NodeStatus.QueueStatus expiredRowRemovalQueueStatus() {
     return new NodeStatus.QueueStatus(
         "removals recent", waiting.get(), MAX_PENDING_ROWS, overflowCount.get());
   }
@@ -188,9 +188,9 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     return WarningCatalogue.REMOVAL_FAILED.createWarning(text);
   }
 
-  private void removeExpiredRows(KernelTable table, Duration persistence, TableView replicatedState)
+  private void removeExpiredRows(KernelTable table, Duration entryLifetime, TableView replicatedState)
       throws IOException {
-    long until = tables.overUntil(persistence);
+    long until = tables.overUntil(entryLifetime);
     List<RecentAddress> due = new ArrayList<>();
     for (RecentEntry entry : table.stampedUntil(until, tables.clock().width())) {
       if (replicatedState.get(entry.key()) instanceof RecentEntry now && now.lastSeenMs() > until) {
@@ -200,17 +200,17 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
       }
     }
     if (!due.isEmpty()) {
-      removeDueRows(table, due);
+      removeRowsUnlessRefreshed(table, due);
     }
   }
 
-  private void removeDueRows(KernelTable table, List<RecentAddress> due) throws IOException {
+  private void removeRowsUnlessRefreshed(KernelTable table, List<RecentAddress> expiredAddresses) throws IOException {
     int removed = 0;
     try (TableFiles.Commands commands = tables.files().open(table.name())) {
       Map<RecentAddress, RecentRow> rows = tables.read(table.name());
       StockModuleRecentWriter stock =
           new StockModuleRecentWriter(commands, TablePolicy.Hits.PRESENCE);
-      for (RecentAddress address : due) {
+      for (RecentAddress address : expiredAddresses) {
         RecentRow row = rows.get(address);
         if (row != null && table.isOwn(row, tables.clock().width())) {
           stock.remove(address);
@@ -221,7 +221,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
         }
       }
     } catch (NoSuchFileException e) {
-      due.forEach(table::settled); // The table was destroyed, so its rows need no removal.
+      expiredAddresses.forEach(table::settled); // The table was destroyed, so its rows need no removal.
     }
     if (removed > 0) {
       log.info("Removed {} expired entries from the xt_recent table {}.", removed, table.name());

@@ -176,8 +176,8 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   }
 
   /** Returns the number of written rows that are waiting to be removed on expiry. */
-  NodeStatus.QueueStatus removalQueueStatus() {
-    return removals.status();
+  NodeStatus.QueueStatus expiredRowRemovalQueueStatus() {
+    return removals.expiredRowRemovalQueueStatus();
   }
 
   /** Returns the scheduler that removes expired rows, so that tests can trigger it. */

@@ -61,7 +61,7 @@ final class RecentTableWriter {
    */
   void run(WriteOrder.Fence abortCheck, ScopeReport.Tally tally)
       throws IOException, InterruptedException, FencedException {
-    plan.entriesWrittenBeforeRestart().forEach(this::scheduleExpiryOfRowWrittenBeforeRestart);
+    plan.entriesWrittenBeforeDaemonRestart().forEach(this::scheduleExpiryOfRowWrittenBeforeRestart);
     plan.upToDateRows().forEach(table::inPlace);
     if (plan.entriesToWrite().isEmpty() && plan.obsoleteRows().isEmpty()) {
       return;

@@ -93,13 +93,13 @@ final class RecentWriteExecutor {
   }
 
   /** Writes an existing table and verifies the result. */
-  ScopeReport write(String name) throws IOException, InterruptedException, FencedException {
-    KernelTable table = tables.table(name);
+  ScopeReport write(String tableName) throws IOException, InterruptedException, FencedException {
+    KernelTable table = tables.table(tableName);
     table.lock().lockInterruptibly();
     try {
       return writeWithRetry(table);
     } catch (NoSuchFileException e) {
-      return reportMissingTable(name);
+      return reportMissingTable(tableName);
     } finally {
       table.lock().unlock();
     }
@@ -155,13 +155,13 @@ final class RecentWriteExecutor {
             address -> table.known(address) != null,
             authoritative,
             address -> order.table().droppedAtMs(new RecentKey(table.name(), address.toBytes())),
-            address -> farmClients.lastSeenInOtherTableMs(table.name(), address.toBytes()),
+            address -> farmClients.clientLastSeenInOtherTableMs(table.name(), address.toBytes()),
             moment,
             module.room(),
             tables.nowMs());
     RecentWritePlan plan = RecentWritePlan.compute(entries, rows, context);
     notes
-        .checkModuleLimits(entries)
+        .reportExceededModuleLimits(entries)
         .ifPresent(text -> warnings.warn(WarningCatalogue.TABLE_LIMIT.code(), table.name(), text));
     notes.addNotesOnIncompleteRestore(plan, context);
     addPlannedCountsToReport(plan, table.name(), context.capacity(), tally);

@@ -102,7 +102,7 @@ final class RecentWriteFormatDetector {
       JiffiesMoment moment)
       throws IOException {
     try (TableFiles.Commands commands = tables.files().open(table.name())) {
-      new LegacyModuleRecentWriter(commands, TablePolicy.Hits.PRESENCE, moment).restore(sample);
+      new LegacyModuleRecentWriter(commands, TablePolicy.Hits.PRESENCE, moment).sendRestoreCommand(sample);
     } catch (NoSuchFileException | ClosedChannelException e) {
       throw e;
     } catch (IOException e) {

@@ -71,7 +71,7 @@ final class RecentWritePlan {
    * Returns the entries whose kernel rows are up to date, but were written before this daemon
    * restarted. This process does not have those rows in its cache of written rows yet.
    */
-  List<PlannedEntry> entriesWrittenBeforeRestart() {
+  List<PlannedEntry> entriesWrittenBeforeDaemonRestart() {
     return adopted;
   }
 
@@ -89,7 +89,7 @@ final class RecentWritePlan {
    * Returns how many of the obsolete rows are removed because their entries are no longer in the
    * replicated state.
    */
-  long removalsDueToClusterDeletionCount() {
+  long rowsDeletedInClusterCount() {
     return deletedRowCount;
   }
 
@@ -174,7 +174,7 @@ final class RecentWritePlan {
      * Returns whether an earlier ssyncd process wrote the xt_recent row. Such a row is not in this
      * process's cache, and has an IP TTL of 0. Rows created by real packets never have that TTL.
      */
-    boolean wasWrittenBeforeRestart(RecentRow row) {
+    boolean wasWrittenBeforeDaemonRestart(RecentRow row) {
       return row.ttl() == 0 && !known.test(row.address());
     }
 
@@ -183,7 +183,7 @@ final class RecentWritePlan {
      * packet. Always false on the leader, whose kernel table takes precedence over the replicated
      * state.
      */
-    boolean wasDeletedAfterLastUse(RecentRow row) {
+    boolean wasDeletedInClusterAfterLastLocalUse(RecentRow row) {
       OptionalLong dropped = droppedMs.apply(row.address());
       return moment != null
           && !authoritative
@@ -207,7 +207,7 @@ final class RecentWritePlan {
      * refreshed it.
      */
     boolean isWrittenByThisMember(RecentRow row) {
-      return own.test(row) || wasWrittenBeforeRestart(row);
+      return own.test(row) || wasWrittenBeforeDaemonRestart(row);
     }
   }
 
@@ -224,7 +224,7 @@ final class RecentWritePlan {
     }
     for (RecentRow row : unknown.values()) {
       if (context.untouched().test(row)
-          || context.wasDeletedAfterLastUse(row)
+          || context.wasDeletedInClusterAfterLastLocalUse(row)
           || context.hasClientMovedToAnotherBackend(row)) {
         // Remove this kernel row, which has no replicated entry. Either the entry was deleted and
         // the client has not returned, or the client has moved to another backend.
@@ -385,9 +385,9 @@ final class RecentWritePlan {
         if (entry != null
             && row != null
             && context.writeFormat() == RecentWriteFormat.STOCK
-            && context.wasWrittenBeforeRestart(row)) {
+            && context.wasWrittenBeforeDaemonRestart(row)) {
           adopted.add(new PlannedEntry(entry, candidate.address(), row));
-        } else if (row != null && !context.wasWrittenBeforeRestart(row)) {
+        } else if (row != null && !context.wasWrittenBeforeDaemonRestart(row)) {
           inPlace.add(row);
         }
       }

@@ -31,11 +31,11 @@ final class RecentWriteVerifier {
    * recent ones.
    */
   static RowVerificationResult verifyRowWrittenWithOriginalTimes(
-      RecentEntry entry, RecentRow row, JiffiesMoment moment) {
-    long last = moment.toJiffies(entry.lastSeenMs());
+      RecentEntry entry, RecentRow row, JiffiesMoment clockReference) {
+    long last = clockReference.toJiffies(entry.lastSeenMs());
     int writtenStamps = row.stamps();
     while (writtenStamps > 0
-        && moment.width().since(row.stamp(writtenStamps - 1), last) > TOLERANCE_TICKS) {
+        && clockReference.width().since(row.stamp(writtenStamps - 1), last) > TOLERANCE_TICKS) {
       writtenStamps--;
     }
     boolean fresh = writtenStamps < row.stamps();
@@ -46,7 +46,7 @@ final class RecentWriteVerifier {
     }
     for (int i = 1; i <= writtenStamps; i++) {
       if (!timestampMatches(
-          row.stamp(writtenStamps - i), entry.stampMs(entry.stamps() - i), moment)) {
+          row.stamp(writtenStamps - i), entry.stampMs(entry.stamps() - i), clockReference)) {
         return new RowVerificationResult(null, 0);
       }
     }
@@ -90,10 +90,10 @@ final class RecentWriteVerifier {
    * that ssyncd wrote. A slightly earlier timestamp also matches. The kernel's jiffies counter can
    * lag, and the kernel stores no timestamp that is ahead of that counter.
    */
-  private static boolean timestampMatches(long kernelJiffies, long wallMs, JiffiesMoment moment) {
-    long expected = moment.toJiffies(wallMs);
-    JiffiesWidth width = moment.width();
-    long least = width.since(expected, moment.observed()) > 0 ? moment.observed() : expected;
+  private static boolean timestampMatches(long kernelJiffies, long wallMs, JiffiesMoment clockReference) {
+    long expected = clockReference.toJiffies(wallMs);
+    JiffiesWidth width = clockReference.width();
+    long least = width.since(expected, clockReference.observed()) > 0 ? clockReference.observed() : expected;
     return width.since(kernelJiffies, expected) <= TOLERANCE_TICKS
         && width.since(least, kernelJiffies) <= TOLERANCE_TICKS;
   }

@@ -47,7 +47,7 @@ class NftEndpointTest {
 
   @BeforeAll
   static void assumeRoot() {
-    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
   }
 
   @BeforeEach
@@ -105,7 +105,7 @@ class NftEndpointTest {
   @Test
   void replicatesElementWithRemainingTimeoutAndThenItsDeletion() throws Exception {
     leaderEndpoint.source().start(cluster);
-    leader.sendPackets(CLIENT, 1);
+    leader.sendUdpPacketsToSelf(CLIENT, 1);
     await().until(() -> replicatedCount() == 1);
     assertThat(write(followerEndpoint).applied()).isEqualTo(1);
     assertThat(follower.run("nft", "list map inet shop clients"))

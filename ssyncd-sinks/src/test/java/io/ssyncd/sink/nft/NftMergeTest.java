@@ -50,7 +50,7 @@ class NftMergeTest {
   private MergingCluster cluster;
 
   private void start(boolean standbySync) throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
     for (String name : MergingCluster.MEMBERS) {
       NetworkNamespace host = NetworkNamespace.create();
       hosts.put(name, host);
@@ -102,15 +102,15 @@ class NftMergeTest {
   @Test
   void mergesNewElementsFromFollowersButNotDeletions() throws Exception {
     start(true);
-    hosts.get("a").sendPackets(FIRST, 1);
+    hosts.get("a").sendUdpPacketsToSelf(FIRST, 1);
     until("c has the first client", () -> packetMarkOf("c", FIRST).equals("a"));
     cluster.electWithoutVip("b");
-    hosts.get("a").sendPackets(SECOND, 1);
+    hosts.get("a").sendUdpPacketsToSelf(SECOND, 1);
     until("the leader without the VIP has it", () -> packetMarkOf("b", SECOND).equals("a"));
 
     cluster.assignVipTo("b", "c");
     hosts.get("c").run("nft", "delete element inet shop clients { " + FIRST + " }");
-    hosts.get("c").sendPackets(THIRD, 1);
+    hosts.get("c").sendUdpPacketsToSelf(THIRD, 1);
     until("the ingesting leader has it", () -> packetMarkOf("b", THIRD).equals("c"));
     assertThat(cluster.records("b")).hasSize(3);
     assertThat(packetMarkOf("b", FIRST)).isEqualTo("a");
@@ -119,12 +119,12 @@ class NftMergeTest {
   @Test
   void outOfSyncFollowerCannotMoveClientToAnotherBackend() throws Exception {
     start(false);
-    hosts.get("a").sendPackets(FIRST, 1);
+    hosts.get("a").sendUdpPacketsToSelf(FIRST, 1);
     until("it is replicated", () -> cluster.records("c").size() == 1);
     cluster.assignVipTo("c");
-    hosts.get("c").sendPackets(FIRST, 1);
+    hosts.get("c").sendUdpPacketsToSelf(FIRST, 1);
     until("c has forwarded it", () -> cluster.forwardedRecordCount("c") > 0);
-    hosts.get("c").sendPackets(SECOND, 1);
+    hosts.get("c").sendUdpPacketsToSelf(SECOND, 1);
 
     until("the leader has the new client", () -> packetMarkOf("a", SECOND).equals("c"));
     assertThat(packetMarkOf("c", FIRST)).isEqualTo("c");

@@ -49,7 +49,7 @@ class NftReadinessTest {
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
     host = NetworkNamespace.create();
     host.run("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=0");
     host.run("nft", "-f", RULES);
@@ -108,7 +108,7 @@ class NftReadinessTest {
   }
 
   @Test
-  void detectsMissingRulesEvenWithoutRecords() throws Exception {
+  void detectsMissingRulesEvenIfNoElementsAreReplicated() throws Exception {
     String[][] faults = {
       {"flush ruleset", "is missing"},
       {"flush table inet shop", "no active rule uses the map inet shop clients4"},
@@ -184,7 +184,7 @@ class NftReadinessTest {
   }
 
   @Test
-  void missingMapIsAFaultOnlyIfNamedInConfigOrHasRecords() throws Exception {
+  void missingMapIsAFaultOnlyIfConfiguredByNameOrReplicated() throws Exception {
     configure(Map.of(), "inet shop clients*", "ip later *");
     assertThat(readiness()).isEqualTo(Readiness.READY);
     replicateElements("ip other farm", FieldType.IPV4_ADDR, 1);

@@ -277,7 +277,7 @@ class NftSinkTest extends NftSinkFixture {
 
   /** Listing a large map for every new client would be too expensive on a follower. */
   @Test
-  void standbySyncWritesOnlyChangedElementsWithoutListingMap() throws Exception {
+  void standbyWritesChangedElementsWithoutReadingWholeMap() throws Exception {
     for (int i = 1; i <= 100; i++) {
       replicateElement("10.0.0." + i, 0x200, 60_000);
     }

@@ -52,7 +52,7 @@ class RealMapsTest {
 
   @BeforeAll
   static void assumeRoot() {
-    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
   }
 
   @BeforeEach

@@ -63,7 +63,7 @@ class RecentToNftConverterTest extends NftSinkFixture {
   }
 
   @Test
-  void newerMapRecordOverridesMigratedRecentEntry() throws Exception {
+  void newerNftElementOverridesMigratedXtRecentEntry() throws Exception {
     replicateRecentEntry(A, "10.0.0.1", 50_000);
     replicateElement("10.0.0.1", 0x201, 90_000);
     replicateRecentEntry(A, "10.0.0.2", 20_000);

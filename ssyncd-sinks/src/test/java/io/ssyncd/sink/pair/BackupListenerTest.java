@@ -167,7 +167,7 @@ class BackupListenerTest {
    * A session purged by an operator must also be deleted on backups that run the legacy C++ ssyncd.
    */
   @Test
-  void propagatesPurgeToLegacyBackups() {
+  void purgeCommandAlsoDeletesSessionOnLegacyBackups() {
     put(session(0, "forget", 1));
     put(session(0, "keep", 1));
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {

@@ -132,7 +132,7 @@ class LabelledSessionsTest extends PoundFixture {
 
   /** A session can be stored under both key formats during a rolling upgrade. */
   @Test
-  void writesNewerCopyOfSessionStoredInTwoIdFormats() throws Exception {
+  void writesNewerCopyIfSessionIsStoredUnderOldAndNewServiceId() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
     pound.addSession(0, 0, key("anna"), 1);

@@ -154,7 +154,7 @@ class MaintenanceTest extends PoundFixture {
   }
 
   @Test
-  void poundctlFailureWarnsButDoesNotBlockWrite() throws Exception {
+  void warnsButStillWritesSessionsWhenPoundctlFails() throws Exception {
     startPound();
     PoundEndpoint standby = endpoint("no list\n");
     standby.learnMaintenance(Bytes.EMPTY);

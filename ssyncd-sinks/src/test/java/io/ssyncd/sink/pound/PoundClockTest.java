@@ -34,7 +34,7 @@ class PoundClockTest extends PoundFixture {
   private PoundEndpoint startEndpointWithCorrectPeerClocks() {
     long correctTimeMs = nowS.get() * 1000;
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
-    endpoint.link().config().clock().setPeerClocks(List.of(correctTimeMs, correctTimeMs));
+    endpoint.link().config().clock().setPeerClockOffsets(List.of(correctTimeMs, correctTimeMs));
     return endpoint;
   }
 
@@ -146,7 +146,7 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
-  void replicatesUpdatesAfterFastClockIsCorrected() throws Exception {
+  void replicatesUpdatesAfterClockStepsForwardAndThenBack() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
     stepClock(endpoint, HOUR_S);

@@ -322,7 +322,7 @@ abstract class PoundContract {
   }
 
   @Test
-  void detectsPoundThatSendsNoEventsAfterAbruptClose() throws Exception {
+  void warnsWhenPoundSendsNoEventsAfterClientDisconnectsAbruptly() throws Exception {
     PoundEndpoint endpoint = endpoint();
     replicateSessions(10_000);
     assertThat(write(endpoint).applied()).isEqualTo(10_000);

@@ -56,7 +56,7 @@ class PoundLostWritesTest extends PoundFixture {
   }
 
   @Test
-  void rewritesMismatchedSessionOnNextWrite() throws Exception {
+  void nextWriteRetriesBackendChangeThatPoundDropped() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     pound.put(session(0, 0, 0, "moved", 5));
     PoundEndpoint endpoint = endpoint();

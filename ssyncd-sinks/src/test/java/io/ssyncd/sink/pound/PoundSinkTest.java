@@ -145,7 +145,7 @@ class PoundSinkTest extends PoundFixture {
    * new session.
    */
   @Test
-  void standbySyncDefersSmallTimestampChangesButWritesLargeOnes() throws Exception {
+  void standbyRewritesSessionOnlyAfterLargeTimestampChange() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -387,7 +387,7 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void stopsWritingAndReportsProgressWhenWritePermissionIsRevoked() throws Exception {
+  void stopsWritingSessionsWhenWritePermissionIsRevoked() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);

@@ -56,7 +56,7 @@ class ReadinessPollerTest {
   }
 
   @Test
-  void reportsAProblemAfterTwoChecksAndARecoveryAfterOne() throws Exception {
+  void becomesUnreadyAfterTwoFailedChecksAndReadyAfterOneSuccess() throws Exception {
     assertThat(start().state()).isEqualTo(Readiness.State.CATCHING_UP);
     assertThat(completeCheckWith(current -> Readiness.READY)).isEqualTo(Readiness.READY);
     assertThat(completeCheckWith(current -> MISSING)).isEqualTo(Readiness.READY);

@@ -46,7 +46,7 @@ class FullTablesTest extends RecentSinkFixture {
   @EnumSource(
       value = RecentWriteFormat.class,
       names = {"STOCK", "RESTORE"})
-  void writesNewestEntriesOldestFirstWhenTableIsTooSmall(RecentWriteFormat command)
+  void fillsUndersizedTableWithNewestEntriesInChronologicalOrder(RecentWriteFormat command)
       throws Exception {
     setUpKernel(command, List.of());
     for (int i = 0; i < 150; i++) {

@@ -47,7 +47,7 @@ abstract class RealTablesFixture {
 
   @BeforeAll
   static void assumeRoot() {
-    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
   }
 
   @BeforeEach
@@ -123,7 +123,7 @@ abstract class RealTablesFixture {
   void awaitFullPoll() throws Exception {
     for (int i = 0; i < 2; i++) {
       int before = cluster.offeredMutations().size();
-      leader.sendPackets(SECOND, 1);
+      leader.sendUdpPacketsToSelf(SECOND, 1);
       await().until(() -> cluster.offeredMutations().size() > before);
     }
   }

@@ -34,10 +34,10 @@ class RealTablesTest extends RealTablesFixture {
 
   /** Covers IPv4 and IPv6 rows created by packets. A key whose table does not exist is skipped. */
   @Test
-  void purgeAndClearRemoveRowsFromKernel() throws Exception {
-    follower.sendPackets(FIRST, 1);
-    follower.sendPackets(SECOND, 1);
-    follower.sendPackets(IPV6_CLIENT, 1);
+  void purgeAndClearCommandsRemoveRowsFromKernel() throws Exception {
+    follower.sendUdpPacketsToSelf(FIRST, 1);
+    follower.sendUdpPacketsToSelf(SECOND, 1);
+    follower.sendUdpPacketsToSelf(IPV6_CLIENT, 1);
     await().until(() -> readRows(follower, "T").size() + readRows(follower, "T6").size() == 3);
     RecentSink sink = (RecentSink) followerEndpoint.sink();
 
@@ -59,9 +59,9 @@ class RealTablesTest extends RealTablesFixture {
   void replicatesIpv4AndIpv6RowsWithWallClockTimestamps() throws Exception {
     leaderEndpoint.source().start(cluster);
     long before = System.currentTimeMillis();
-    leader.sendPackets(FIRST, 3);
-    leader.sendPackets(IPV6_CLIENT, 2);
-    leader.sendPackets(SECOND, 1);
+    leader.sendUdpPacketsToSelf(FIRST, 3);
+    leader.sendUdpPacketsToSelf(IPV6_CLIENT, 2);
+    leader.sendUdpPacketsToSelf(SECOND, 1);
 
     await()
         .until(
@@ -91,7 +91,7 @@ class RealTablesTest extends RealTablesFixture {
     KernelTables tables = new KernelTables(configWithoutTimerList(Optional.of("scratch")));
     RecentEndpoint endpoint = open(tables);
     long before = System.currentTimeMillis();
-    leader.sendPackets(FIRST, 1);
+    leader.sendUdpPacketsToSelf(FIRST, 1);
     long after = System.currentTimeMillis();
     endpoint.source().start(cluster);
     // Calibrating the jiffies clock takes 50 writes and reads of the scratch table, which is slow
@@ -113,7 +113,7 @@ class RealTablesTest extends RealTablesFixture {
   @Test
   void warnsAndReplicatesNothingWithoutJiffiesClock() throws Exception {
     RecentEndpoint endpoint = open(new KernelTables(configWithoutTimerList(Optional.empty())));
-    leader.sendPackets(FIRST, 1);
+    leader.sendUdpPacketsToSelf(FIRST, 1);
     endpoint.source().start(cluster);
 
     await().until(() -> !endpoint.source().status().warnings().isEmpty());
@@ -129,7 +129,7 @@ class RealTablesTest extends RealTablesFixture {
 
   @Test
   void detectsNewPacketsThatOverwriteAllTimestampsOfARow() throws Exception {
-    leader.sendPackets(FIRST, 40);
+    leader.sendUdpPacketsToSelf(FIRST, 40);
     leaderEndpoint.source().start(cluster);
     await()
         .until(
@@ -139,7 +139,7 @@ class RealTablesTest extends RealTablesFixture {
     String row = readRows(leader, "T").get(0);
     String index = row.replaceAll(".*oldest_pkt: (\\d+) .*", "$1");
 
-    leader.sendPackets(FIRST, 32);
+    leader.sendUdpPacketsToSelf(FIRST, 32);
     assertThat(readRows(leader, "T").get(0)).contains("oldest_pkt: " + index + " ");
     await().until(() -> replicatedEntry("T", FIRST).stampMs(0) > before.lastSeenMs());
     assertThat(replicatedEntry("T", FIRST).stamps()).isEqualTo(32);
@@ -148,8 +148,8 @@ class RealTablesTest extends RealTablesFixture {
   @Test
   void writesLeadersEntriesIntoFollowersKernel() throws Exception {
     leaderEndpoint.source().start(cluster);
-    leader.sendPackets(FIRST, 3);
-    leader.sendPackets(IPV6_CLIENT, 2);
+    leader.sendUdpPacketsToSelf(FIRST, 3);
+    leader.sendUdpPacketsToSelf(IPV6_CLIENT, 2);
     await()
         .until(
             () -> replicatedEntry("T", FIRST) != null && replicatedEntry("T", FIRST).stamps() == 3);
@@ -176,11 +176,11 @@ class RealTablesTest extends RealTablesFixture {
     // Promote the follower. It must not ingest its own writes, must keep the replicated timestamps,
     // and must append new hits.
     followerEndpoint.source().start(cluster);
-    follower.sendPackets(SECOND, 1);
+    follower.sendUdpPacketsToSelf(SECOND, 1);
     await().until(() -> replicatedEntry("T", SECOND) != null);
     assertThat(cluster.offeredMutations()).hasSize(1);
     assertThat(replicatedEntry("T", FIRST)).isEqualTo(before);
-    follower.sendPackets(FIRST, 1);
+    follower.sendUdpPacketsToSelf(FIRST, 1);
     await().until(() -> replicatedEntry("T", FIRST).stamps() == 4);
     assertThat(replicatedEntry("T", FIRST).stampMs(0)).isEqualTo(before.stampMs(0));
     assertThat(replicatedEntry("T", FIRST).lastSeenMs()).isGreaterThan(before.lastSeenMs());
@@ -188,7 +188,7 @@ class RealTablesTest extends RealTablesFixture {
 
   @Test
   void leaderDoesNotIngestItsOwnWrites() throws Exception {
-    leader.sendPackets(FIRST, 1);
+    leader.sendUdpPacketsToSelf(FIRST, 1);
     leaderEndpoint.source().start(cluster);
     await().until(() -> replicatedEntry("T", FIRST) != null);
     replicateEntry("T", "10.8.0.1", 5000);
@@ -217,7 +217,7 @@ class RealTablesTest extends RealTablesFixture {
     long expiryMs = replicatedEntry("T", FIRST).lastSeenMs() + persistence.toMillis();
 
     assertThat(write(limited, "T").notes()).anyMatch(note -> note.contains(" 3 s after"));
-    follower.sendPackets(FIRST, 1);
+    follower.sendUdpPacketsToSelf(FIRST, 1);
     await().until(() -> readRows(follower, "T").size() == 1);
 
     assertThat(System.currentTimeMillis()).isGreaterThanOrEqualTo(expiryMs);
@@ -267,7 +267,7 @@ class RealTablesTest extends RealTablesFixture {
 
   /** Since Linux 6.11, an xt_recent rule may use a hit count as high as the 5000 in this test. */
   @Test
-  void keepsNewestHitsAndWarnsWhenRowExceedsRecordLimit() throws Exception {
+  void warnsAndReplicatesNewestTimestampsIfRowHasTooMany() throws Exception {
     try {
       leader.run(
           "bash", "-c", "iptables-legacy -A INPUT -m recent --rcheck --hitcount 5000 --name LONG");

@@ -33,7 +33,7 @@ class RecentMergeTest {
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
     for (String name : MergingCluster.MEMBERS) {
       NetworkNamespace host = NetworkNamespace.create();
       hosts.put(name, host);
@@ -67,17 +67,17 @@ class RecentMergeTest {
 
   @Test
   void followerForwardsOnlyRowsCreatedByClientPacketsToLeader() throws Exception {
-    hosts.get("a").sendPackets(CLIENTS.get(0), 1);
+    hosts.get("a").sendUdpPacketsToSelf(CLIENTS.get(0), 1);
     until("c has the first client", () -> hasKernelRow("c", CLIENTS.get(0)));
     cluster.electWithoutVip("b");
-    hosts.get("a").sendPackets(CLIENTS.get(1), 1);
+    hosts.get("a").sendUdpPacketsToSelf(CLIENTS.get(1), 1);
     until("the leader without the VIP has it", () -> hasKernelRow("b", CLIENTS.get(1)));
     until("c has it", () -> hasKernelRow("c", CLIENTS.get(1)));
 
     cluster.assignVipTo("b", "c");
     Files.writeString(
         RealTablesFixture.tablePath(hosts.get("c"), "T"), "-" + CLIENTS.get(0) + "\n");
-    hosts.get("c").sendPackets(CLIENTS.get(2), 1);
+    hosts.get("c").sendUdpPacketsToSelf(CLIENTS.get(2), 1);
     until("the ingesting leader has it", () -> hasKernelRow("b", CLIENTS.get(2)));
     until("c has counted it", () -> cluster.forwardedRecordCount("c") > 0);
 

@@ -125,10 +125,10 @@ class RecentRowExpirySchedulerTest {
     assertThat(report.applied()).isEqualTo(2);
     assertThat(report.notes())
         .anyMatch(note -> note.startsWith("2 entries") && note.contains(" 600 s after"));
-    assertThat(sink.removalQueueStatus().depth()).isEqualTo(2);
+    assertThat(sink.expiredRowRemovalQueueStatus().depth()).isEqualTo(2);
     assertThat(rowsAfterSweepAt(4999)).containsExactlyInAnyOrder(A, B);
     assertThat(rowsAfterSweepAt(5000)).containsExactly(B);
-    assertThat(sink.removalQueueStatus().depth()).isEqualTo(1);
+    assertThat(sink.expiredRowRemovalQueueStatus().depth()).isEqualTo(1);
     assertThat(rowsAfterSweepAt(9000)).isEmpty();
     assertThat(kernel.commands).contains("-10.0.0.1", "-10.0.0.2").doesNotContain("/");
   }
@@ -166,7 +166,7 @@ class RecentRowExpirySchedulerTest {
     elapsedMs = 5000;
     sink.rowExpiryScheduler().removeExpiredRows();
 
-    assertThat(sink.removalQueueStatus().depth()).isZero();
+    assertThat(sink.expiredRowRemovalQueueStatus().depth()).isZero();
     assertThat(sink.warnings()).isEmpty();
   }
 
@@ -179,11 +179,11 @@ class RecentRowExpirySchedulerTest {
 
     assertThat(rowsAfterSweepAt(5000)).containsExactly(A);
     assertThat(rowsAfterSweepAt(50_000)).containsExactly(A);
-    assertThat(sink.removalQueueStatus().depth()).isZero();
+    assertThat(sink.expiredRowRemovalQueueStatus().depth()).isZero();
   }
 
   @Test
-  void replicatedRefreshPostponesRemoval() throws Exception {
+  void postponesRowRemovalWhenReplicatedEntryIsRefreshed() throws Exception {
     replicateEntry(A, 5000);
     write();
     replicateEntry(A, 8000);

@@ -98,7 +98,7 @@ class RecentSinkTest extends RecentSinkFixture {
   /** The warning must clear without another write, because a follower may not write for months. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void missingTableWarningEndsWhenTableAppearsOrHasNoReplicatedEntries(boolean cleared)
+  void missingTableWarningEndsOnceTableIsCreatedOrNoLongerNeeded(boolean cleared)
       throws Exception {
     replicateEntry("NoRule", v4(1), 5000);
     ScopeReport missing = write().get(0);
@@ -130,7 +130,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void canBeConfiguredToWriteAddressOncePerRecordedPacket() throws Exception {
+  void restoresHitCountByRepeatingTheWriteIfConfigured() throws Exception {
     setUpKernel(
         RecentWriteFormat.STOCK,
         List.of(new TablePolicy("T*", Optional.empty(), TablePolicy.Hits.REPLAY)));
@@ -293,7 +293,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void stopsWritingAndReportsProgressWhenWritePermissionIsRevoked() throws Exception {
+  void stopsWritingEntriesWhenWritePermissionIsRevoked() throws Exception {
     Files.writeString(module.resolve("parameters/ip_list_tot"), "5000\n");
     kernel.capacity = 5000;
     for (int i = 0; i < 2000; i++) {
@@ -348,7 +348,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void writeLeavesReplicatedWallClockTimestampsUnchanged() throws Exception {
+  void writingToKernelDoesNotModifyReplicatedEntry() throws Exception {
     RecentEntry entry = replicateEntry("T", v4(1), 1000);
     writeTableT();
     assertThat(cluster.table().records(Scope.table("T"))).containsExactly(entry);

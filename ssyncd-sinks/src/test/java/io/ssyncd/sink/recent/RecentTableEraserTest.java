@@ -53,7 +53,7 @@ class RecentTableEraserTest {
   }
 
   @Test
-  void clearEmptiesOnlyTheRequestedTables() throws Exception {
+  void clearCommandEmptiesOnlyTheRequestedTables() throws Exception {
     List<String> cleared = new ArrayList<>();
 
     assertThat(sink.clear(Set.of(Scope.table("T")), cleared::add))
@@ -69,7 +69,7 @@ class RecentTableEraserTest {
    * cleared.
    */
   @Test
-  void clearSkipsTableRemovedConcurrently() throws Exception {
+  void clearCommandSkipsTableThatIsRemovedConcurrently() throws Exception {
     afterFirstReadOfTableT(() -> kernel.drop("T"));
     List<String> cleared = new ArrayList<>();
 
@@ -81,7 +81,7 @@ class RecentTableEraserTest {
   }
 
   @Test
-  void clearEmptiesTableRecreatedConcurrently() throws Exception {
+  void clearCommandEmptiesTableThatIsRecreatedConcurrently() throws Exception {
     afterFirstReadOfTableT(
         () -> {
           kernel.createTable("T");
@@ -96,7 +96,7 @@ class RecentTableEraserTest {
   }
 
   @Test
-  void purgeSkipsTableRemovedConcurrently() throws Exception {
+  void purgeCommandSkipsTableThatIsRemovedConcurrently() throws Exception {
     afterFirstReadOfTableT(() -> kernel.drop("T"));
 
     assertThat(purge()).isEqualTo(1);

@@ -19,8 +19,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ReloadedRulesTest extends RealTablesFixture {
   @Test
   void restoresTableRecreatedByRuleReloadWithoutDeletingEntries() throws Exception {
-    leader.sendPackets(FIRST, 2);
-    leader.sendPackets(SECOND, 2);
+    leader.sendUdpPacketsToSelf(FIRST, 2);
+    leader.sendUdpPacketsToSelf(SECOND, 2);
     leaderEndpoint.source().start(cluster);
     await()
         .until(() -> replicatedEntry("T", FIRST) != null && replicatedEntry("T", SECOND) != null);
@@ -49,7 +49,7 @@ class ReloadedRulesTest extends RealTablesFixture {
    */
   @Test
   void iptablesRestoreOfIdenticalRulesKeepsXtRecentRows() throws Exception {
-    leader.sendPackets(FIRST, 2);
+    leader.sendUdpPacketsToSelf(FIRST, 2);
     leaderEndpoint.source().start(cluster);
     await().until(() -> replicatedEntry("T", FIRST) != null);
     cluster.clearOfferedMutations();
@@ -97,7 +97,7 @@ class ReloadedRulesTest extends RealTablesFixture {
 
   @Test
   void removingAndReaddingRuleLosesNoEntries() throws Exception {
-    leader.sendPackets(FIRST, 1);
+    leader.sendUdpPacketsToSelf(FIRST, 1);
     leaderEndpoint.source().start(cluster);
     await().until(() -> replicatedEntry("T", FIRST) != null);
 
@@ -119,8 +119,8 @@ class ReloadedRulesTest extends RealTablesFixture {
 
   @Test
   void replicatesManualDeletionOfEntry() throws Exception {
-    leader.sendPackets(FIRST, 1);
-    leader.sendPackets(SECOND, 1);
+    leader.sendUdpPacketsToSelf(FIRST, 1);
+    leader.sendUdpPacketsToSelf(SECOND, 1);
     leaderEndpoint.source().start(cluster);
     await()
         .until(() -> replicatedEntry("T", FIRST) != null && replicatedEntry("T", SECOND) != null);

@@ -30,14 +30,14 @@ public final class NatRulesReader implements Closeable {
               + HostMaps.withoutNetlink().get());
     }
     try {
-      return LegacyNatTable.read().union(readNftables());
+      return LegacyNatTable.read().union(readNatRulesFromNftables());
     } catch (IOException e) {
       close();
       throw e;
     }
   }
 
-  private NatRules readNftables() throws IOException {
+  private NatRules readNatRulesFromNftables() throws IOException {
     NftMaps kernel = nftables == null ? HostMaps.open() : nftables;
     nftables = kernel;
     OptionalLong current = kernel.rulesetGeneration();

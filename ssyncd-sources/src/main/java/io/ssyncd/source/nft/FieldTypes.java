@@ -150,11 +150,11 @@ public record FieldTypes(List<FieldType> fields) {
    * Encodes a key or value for a replicated record. {@code texts} holds one string in nft syntax
    * for each field. Returns empty if a field is missing or invalid.
    */
-  Optional<Bytes> bytes(List<String> texts) {
+  Optional<Bytes> bytes(List<String> fieldTexts) {
     ByteBuffer all = ByteBuffer.allocate(bytes());
     for (int i = 0; i < fields.size(); i++) {
       Optional<byte[]> value =
-          i < texts.size() ? fields.get(i).parse(texts.get(i)) : Optional.empty();
+          i < fieldTexts.size() ? fields.get(i).parse(fieldTexts.get(i)) : Optional.empty();
       if (value.isEmpty()) {
         return Optional.empty();
       }

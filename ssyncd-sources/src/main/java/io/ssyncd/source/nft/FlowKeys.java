@@ -14,25 +14,25 @@ final class FlowKeys {
    * field of a key is taken to be the source address, and a second one the destination address. A
    * port field may hold either the source or the destination port, so a key is returned for each.
    *
-   * @param type the map's key type
+   * @param keyType the map's key type
    * @return an empty set if such a key cannot be built from a connection, or is for the other IP
    *     version
    */
-  static Set<Bytes> candidateKeys(FieldTypes type, Flow flow) {
+  static Set<Bytes> candidateKeys(FieldTypes keyType, Flow flow) {
     Set<Bytes> keys = new LinkedHashSet<>();
-    addCandidateKey(type, flow, flow.sourcePort(), flow.destinationPort(), keys);
-    if (type.fields().contains(FieldType.INET_SERVICE)) {
-      addCandidateKey(type, flow, flow.destinationPort(), flow.sourcePort(), keys);
+    addCandidateKey(keyType, flow, flow.sourcePort(), flow.destinationPort(), keys);
+    if (keyType.fields().contains(FieldType.INET_SERVICE)) {
+      addCandidateKey(keyType, flow, flow.destinationPort(), flow.sourcePort(), keys);
     }
     return keys;
   }
 
   private static void addCandidateKey(
-      FieldTypes type, Flow flow, int firstPortInKey, int secondPortInKey, Set<Bytes> to) {
-    ByteBuffer key = ByteBuffer.allocate(type.bytes());
+      FieldTypes keyType, Flow flow, int firstPortInKey, int secondPortInKey, Set<Bytes> to) {
+    ByteBuffer key = ByteBuffer.allocate(keyType.bytes());
     boolean client = true;
     int nextPort = firstPortInKey;
-    for (FieldType field : type.fields()) {
+    for (FieldType field : keyType.fields()) {
       int end = Math.min(key.limit(), key.position() + (field.bytes() + 3 & ~3));
       switch (field) {
         case IPV4_ADDR, IPV6_ADDR -> {

@@ -31,7 +31,7 @@ record MapName(int family, String table, String map) {
   }
 
   /** Returns this name with an empty map part, which identifies the table. */
-  MapName withoutMapPart() {
+  MapName containingTable() {
     return new MapName(family, table, "");
   }
 

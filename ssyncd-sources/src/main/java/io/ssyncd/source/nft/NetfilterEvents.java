@@ -71,7 +71,7 @@ public final class NetfilterEvents implements Closeable {
     // The socket opens in the network namespace of the constructor's caller, because this thread
     // inherited that namespace.
     try (NetlinkSocket opened = new NetlinkSocket()) {
-      if (!registerSocket(opened)) {
+      if (!registerSocketAndCheckStillOpen(opened)) {
         return;
       }
       try {
@@ -100,7 +100,7 @@ public final class NetfilterEvents implements Closeable {
             .endMessage();
     int[] error = {0};
     socket.sendAndReceive(
-        "conntrack", count, count.lastSequenceNumber(), response -> error[0] = response.error());
+        "conntrack", count, count.lastSequenceNumber(), response -> error[0] = response.errno());
     socket.joinMulticastGroup(RULES, RECEIVE_BUFFER_BYTES);
     socket.joinMulticastGroup(NEW_FLOWS, RECEIVE_BUFFER_BYTES);
     if (error[0] != 0) {
@@ -133,7 +133,7 @@ public final class NetfilterEvents implements Closeable {
     return some;
   }
 
-  private synchronized boolean registerSocket(NetlinkSocket opened) {
+  private synchronized boolean registerSocketAndCheckStillOpen(NetlinkSocket opened) {
     socket = opened;
     return !closed;
   }

@@ -90,7 +90,7 @@ final class NetlinkMaps implements NftMaps {
               out.clear().beginMessage(GET_SET, 0, map.family(), 0);
               out.putString(NftSetDeclaration.TABLE_ATTRIBUTE, map.table());
               out.putString(NftSetDeclaration.NAME_ATTRIBUTE, map.map()).endMessage();
-              boolean unused = sendGetRequests(name, found);
+              boolean unused = fetchObjectsAndCheckAllExist(name, found);
               return true;
             })
         .stream()
@@ -102,7 +102,7 @@ final class NetlinkMaps implements NftMaps {
     long[] id = {0};
     out.clear().beginMessage(GET_GENERATION, 0, 0, 0).endMessage();
     boolean found =
-        sendGetRequests(
+        fetchObjectsAndCheckAllExist(
             "nftables", message -> id[0] = message.attributes().readNumber(GENERATION_ID));
     return found ? OptionalLong.of(id[0]) : OptionalLong.empty();
   }
@@ -152,7 +152,7 @@ final class NetlinkMaps implements NftMaps {
       if (consistent && tables.equals(before)) {
         return found.stream()
             .filter(set -> (set.flags() & NftSetDeclaration.ANONYMOUS) == 0)
-            .map(set -> set.toMapShape(tables.getOrDefault(set.name().withoutMapPart(), 0L)))
+            .map(set -> set.toMapShape(tables.getOrDefault(set.name().containingTable(), 0L)))
             .toList();
       }
       before = tables;
@@ -167,7 +167,7 @@ final class NetlinkMaps implements NftMaps {
     sendDumpRequest(
         map.name(),
         message ->
-            NftElementCodec.read(message.attributes(), socket.lastDatagramCreationTimeMs(), each));
+            NftElementCodec.readElements(message.attributes(), socket.lastDatagramCreationTimeMs(), each));
   }
 
   @Override
@@ -183,8 +183,8 @@ final class NetlinkMaps implements NftMaps {
         out.endNested(list).endMessage();
       }
       long nowMs = System.currentTimeMillis();
-      if (!sendGetRequests(
-              map.name(), message -> NftElementCodec.read(message.attributes(), nowMs, found::add))
+      if (!fetchObjectsAndCheckAllExist(
+              map.name(), message -> NftElementCodec.readElements(message.attributes(), nowMs, found::add))
           && find(map.name()).isEmpty()) {
         throw new NoSuchFileException(map.name());
       }
@@ -219,8 +219,8 @@ final class NetlinkMaps implements NftMaps {
           if (response.sequence() == out.firstSequenceNumber()) {
             // The first message opens the transaction. An error for that message means that the
             // kernel rejected the whole transaction rather than one element.
-            throwOnError(map.name(), response.error());
-          } else if (response.error() != 0) {
+            throwOnError(map.name(), response.errno());
+          } else if (response.errno() != 0) {
             refused.add(toRefusal(response));
           }
         });
@@ -231,7 +231,7 @@ final class NetlinkMaps implements NftMaps {
   }
 
   private Refusal toRefusal(NetlinkMessages error) {
-    Errno number = Errno.valueOf(error.error());
+    Errno number = Errno.valueOf(error.errno());
     return new Refusal(
         NftElementCodec.findRejectedKey(out.toBuffer(), error),
         switch (number) {
@@ -287,7 +287,7 @@ final class NetlinkMaps implements NftMaps {
    * @param errorContext the subject to name in an error
    * @return whether all requested objects exist
    */
-  private boolean sendGetRequests(
+  private boolean fetchObjectsAndCheckAllExist(
       String errorContext, NetlinkSocket.ResponseHandler responseHandler) throws IOException {
     boolean[] all = {true};
     socket.sendAndReceive(
@@ -297,10 +297,10 @@ final class NetlinkMaps implements NftMaps {
         response -> {
           if (!response.isEndOfResponse()) {
             responseHandler.onMessage(response);
-          } else if (response.error() == Errno.ENOENT.intValue()) {
+          } else if (response.errno() == Errno.ENOENT.intValue()) {
             all[0] = false;
           } else {
-            throwOnError(errorContext, response.error());
+            throwOnError(errorContext, response.errno());
           }
         });
     return all[0];
@@ -322,10 +322,10 @@ final class NetlinkMaps implements NftMaps {
           consistent[0] &= !response.isDumpInterrupted();
           if (!response.isEndOfResponse()) {
             responseHandler.onMessage(response);
-          } else if (response.error() == Errno.ENOENT.intValue()) {
+          } else if (response.errno() == Errno.ENOENT.intValue()) {
             throw new NoSuchFileException(errorContext);
           } else {
-            throwOnError(errorContext, response.error());
+            throwOnError(errorContext, response.errno());
           }
         });
     return consistent[0];

@@ -65,7 +65,7 @@ final class NetlinkMessages {
   }
 
   /** Returns the errno of a failed request, or 0 if the message reports no error. */
-  int error() {
+  int errno() {
     return isEndOfResponse() && length() >= HEADER_BYTES + Integer.BYTES
         ? -buffer.getInt(at + HEADER_BYTES)
         : 0;
@@ -75,7 +75,7 @@ final class NetlinkMessages {
    * Returns the offset in the request of the attribute that caused the error, or 0 if the kernel
    * gave none.
    */
-  int errorOffset() {
+  int rejectedAttributeOffset() {
     NetlinkAttributes more = new NetlinkAttributes(buffer, at + ERROR_HEADER_BYTES, at + length());
     return more.advanceTo(OFFSET) ? more.readHostOrderInt() : 0;
   }

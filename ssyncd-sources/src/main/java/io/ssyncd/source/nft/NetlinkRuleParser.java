@@ -71,7 +71,7 @@ final class NetlinkRuleParser {
   private final Map<Long, RegisterContent> registers = new HashMap<>();
 
   /** The content of an nftables register: a constant, or the result of a lookup in {@code map}. */
-  private record RegisterContent(Bytes constant, @Nullable String map) {}
+  private record RegisterContent(Bytes constant, @Nullable String lookedUpMapName) {}
 
   NetlinkRuleParser(int tableFamily, String table) {
     this.tableFamily = tableFamily;
@@ -116,14 +116,14 @@ final class NetlinkRuleParser {
   private void parseExpression(String name, NetlinkAttributes data, ChainGraph.Chain chain) {
     switch (name) {
       case "dynset" -> chain.maps.add(data.nestedAttributes().readString(SET));
-      case "lookup" -> parseLookup(data, chain);
+      case "lookup" -> parseLookupExpression(data, chain);
       case "immediate" -> {
         chain.targets.add(readJumpTarget(data.nestedAttributes(), IMMEDIATE_DATA));
         registers.put(
             data.nestedAttributes().readNumber(IMMEDIATE_DESTINATION),
             new RegisterContent(readValue(data.nestedAttributes(), IMMEDIATE_DATA), null));
       }
-      case "nat" -> parseNat(data, chain);
+      case "nat" -> parseNatExpression(data, chain);
       case "target" -> parseIptablesTarget(data.nestedAttributes().readString(TARGET_NAME), chain);
       // Forget all known register contents, because an expression of an unknown type may overwrite
       // any register.
@@ -131,7 +131,7 @@ final class NetlinkRuleParser {
     }
   }
 
-  private void parseLookup(NetlinkAttributes data, ChainGraph.Chain chain) {
+  private void parseLookupExpression(NetlinkAttributes data, ChainGraph.Chain chain) {
     String map = data.nestedAttributes().readString(SET);
     chain.maps.add(map);
     NetlinkAttributes destination = data.nestedAttributes();
@@ -146,7 +146,7 @@ final class NetlinkRuleParser {
     }
   }
 
-  private void parseNat(NetlinkAttributes data, ChainGraph.Chain chain) {
+  private void parseNatExpression(NetlinkAttributes data, ChainGraph.Chain chain) {
     if (data.nestedAttributes().readNumber(NAT_TYPE) != DNAT) {
       chain.snat = true;
       return;
@@ -159,11 +159,11 @@ final class NetlinkRuleParser {
     int length = family == IPV6 ? 16 : 4;
     if (address == null || data.nestedAttributes().readNumber(NAT_LAST_ADDRESS) != register) {
       chain.unknownBackends = true;
-    } else if (address.map() == null) {
+    } else if (address.lookedUpMapName() == null) {
       addBackendAddressToChain(chain, address.constant(), length);
-    } else if (address.map().startsWith(ANONYMOUS_MAP)) {
+    } else if (address.lookedUpMapName().startsWith(ANONYMOUS_MAP)) {
       addHandlerForMapElements(
-          address.map(),
+          address.lookedUpMapName(),
           element -> addBackendAddressToChain(chain, readValue(element, ELEMENT_DATA), length));
     } else {
       // The DNAT target comes from a named map. Treat the backends as unknown instead of reading

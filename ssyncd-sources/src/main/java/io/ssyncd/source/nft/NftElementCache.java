@@ -73,7 +73,7 @@ final class NftElementCache {
     }
     int index = size++;
     writeBytesAt(index * stride, key);
-    setData(index, data);
+    setValue(index, data);
     insertIntoSlot(index, homeSlot(key));
     expiriesMs[index] = 0;
     reportedExpiriesMs[index] = 0;
@@ -101,20 +101,20 @@ final class NftElementCache {
     return Bytes.of(bytes, index * stride, keyBytes);
   }
 
-  boolean hasData(int index, Bytes data) {
-    return bytesEqualAt(index * stride + keyBytes, data);
+  boolean valueEquals(int index, Bytes value) {
+    return bytesEqualAt(index * stride + keyBytes, value);
   }
 
-  void setData(int index, Bytes data) {
-    if (data.length() != stride - keyBytes) {
+  void setValue(int index, Bytes value) {
+    if (value.length() != stride - keyBytes) {
       throw new IllegalArgumentException(
           "the value has "
-              + data.length()
+              + value.length()
               + " bytes, but the map's values have "
               + (stride - keyBytes)
               + " bytes");
     }
-    writeBytesAt(index * stride + keyBytes, data);
+    writeBytesAt(index * stride + keyBytes, value);
   }
 
   long expiryMs(int index) {
@@ -137,8 +137,8 @@ final class NftElementCache {
     return (flags[index] & flag) != 0;
   }
 
-  void setFlag(int index, int flag, boolean set) {
-    flags[index] = (byte) (set ? flags[index] | flag : flags[index] & ~flag);
+  void setFlag(int index, int flag, boolean enabled) {
+    flags[index] = (byte) (enabled ? flags[index] | flag : flags[index] & ~flag);
   }
 
   void setFlag(int index, int flag) {

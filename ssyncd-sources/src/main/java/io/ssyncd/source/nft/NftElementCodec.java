@@ -32,13 +32,13 @@ final class NftElementCodec {
    *
    * @param listedAtMs when the kernel created the message; remaining lifetimes count from this time
    */
-  static void read(NetlinkAttributes message, long listedAtMs, Consumer<Element> consumer) {
+  static void readElements(NetlinkAttributes message, long listedAtMs, Consumer<Element> consumer) {
     if (!message.advanceTo(LIST)) {
       return;
     }
     NetlinkAttributes items = message.nestedAttributes();
     while (items.next()) {
-      Element element = read(items.nestedAttributes(), listedAtMs);
+      Element element = readElement(items.nestedAttributes(), listedAtMs);
       if (element != null) {
         consumer.accept(element);
       }
@@ -49,7 +49,7 @@ final class NftElementCodec {
    * Decodes one element. Returns null for the catch-all element and for an element with a limit,
    * which are not replicated.
    */
-  private static @Nullable Element read(NetlinkAttributes from, long listedAtMs) {
+  private static @Nullable Element readElement(NetlinkAttributes from, long listedAtMs) {
     Bytes key = null;
     Bytes data = Bytes.EMPTY;
     long timeoutMs = 0;
@@ -124,7 +124,7 @@ final class NftElementCodec {
     NetlinkMessages requests = new NetlinkMessages(sent);
     while (requests.next()) {
       if (requests.sequence() == error.sequence()) {
-        int offset = requests.position() + error.errorOffset();
+        int offset = requests.position() + error.rejectedAttributeOffset();
         NetlinkAttributes attributes = requests.attributes();
         return attributes.advanceTo(LIST)
             ? findRejectedKey(attributes.nestedAttributes(), offset)
@@ -137,7 +137,7 @@ final class NftElementCodec {
   private static @Nullable Bytes findRejectedKey(NetlinkAttributes items, int offset) {
     while (items.next()) {
       if (items.position() == offset) {
-        Element element = read(items.nestedAttributes(), 0);
+        Element element = readElement(items.nestedAttributes(), 0);
         return element == null ? null : element.key();
       }
     }

@@ -85,17 +85,17 @@ final class NftElementSyntax {
     if (!left.isEmpty()
         && !left.get(0).equals("*")
         && NftElementLimits.findTrafficLimitExpression(left).isEmpty()) {
-      long expires = parseDurationAfterKeywordMs(left, "expires");
+      long expires = parseDurationMsAfterKeyword(left, "expires");
       consumer.accept(
           new Element(
               parseFields(map.key(), left),
               parseFields(map.data(), right),
-              parseDurationAfterKeywordMs(left, "timeout"),
+              parseDurationMsAfterKeyword(left, "timeout"),
               left.contains("expires") ? listedAtMs + expires : 0));
     }
   }
 
-  private static long parseDurationAfterKeywordMs(List<String> words, String keyword) {
+  private static long parseDurationMsAfterKeyword(List<String> words, String keyword) {
     int at = words.indexOf(keyword);
     return at < 0 || at + 1 == words.size() ? 0 : parseDurationMs(words.get(at + 1));
   }

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * Discovers which configured nftables maps exist, and keeps a tracker for each. The records of a
  * map that disappears stay in the cluster, and are written back when the rules are reloaded.
  *
- * <p>One instance belongs to one poller. Only the poller thread calls {@link #discoverIfDue}.
+ * <p>One instance belongs to one poller. Only the poller thread calls {@link #discoverMapsIfDue}.
  */
 final class NftMapRegistry {
   /**
@@ -86,11 +86,11 @@ final class NftMapRegistry {
    * Returns whether the last scan of the map found the element. Returns false if the map has been
    * re-created in the kernel since that scan. See {@link NftSource#has}.
    */
-  boolean isElementKnown(MapShape map, Bytes key) {
+  boolean wasElementSeenInLastScan(MapShape map, Bytes key) {
     NftMapTracker tracker = trackers.get(map.name());
     return tracker != null
         && tracker.shape().identity().equals(map.identity())
-        && tracker.isElementKnown(key);
+        && tracker.wasElementSeenInLastScan(key);
   }
 
   /**
@@ -101,16 +101,16 @@ final class NftMapRegistry {
     stale = true;
   }
 
-  long nanosUntilDiscovery(long now) {
-    return (stale ? dueIfStaleAt : dueAt) - now;
+  long nanosUntilNextMapDiscovery(long nowNanos) {
+    return (stale ? dueIfStaleAt : dueAt) - nowNanos;
   }
 
   /**
    * Lists the kernel's maps and updates the trackers if a discovery is due. Returns whether a
    * discovery ran.
    */
-  boolean discoverIfDue(NftMaps maps, long now) throws IOException {
-    if (nanosUntilDiscovery(now) > 0) {
+  boolean discoverMapsIfDue(NftMaps maps, long nowNanos) throws IOException {
+    if (nanosUntilNextMapDiscovery(nowNanos) > 0) {
       return false;
     }
     stale = false;
@@ -124,8 +124,8 @@ final class NftMapRegistry {
       }
     }
     long minPauseNanos = PAUSE_TO_CPU_RATIO * (ProcessorTime.nanos() - begin);
-    dueIfStaleAt = now + minPauseNanos;
-    dueAt = now + Math.max(minPauseNanos, config.interval().toNanos());
+    dueIfStaleAt = nowNanos + minPauseNanos;
+    dueAt = nowNanos + Math.max(minPauseNanos, config.interval().toNanos());
     Map<String, MapShape> tracked = new TreeMap<>(matching);
     tracked.values().removeIf(map -> map.objection().isPresent());
     for (String name : Set.copyOf(trackers.keySet())) {
@@ -138,8 +138,8 @@ final class NftMapRegistry {
     }
     tracked.values().forEach(this::startTrackingIfNewOrRecreated);
     beforeFirstDiscovery = false;
-    if (now - missingCheckedAt >= MISSING_CHECK_NANOS) {
-      missingCheckedAt = now;
+    if (nowNanos - missingCheckedAt >= MISSING_CHECK_NANOS) {
+      missingCheckedAt = nowNanos;
       warnAboutMissingMaps(all);
     }
     return true;

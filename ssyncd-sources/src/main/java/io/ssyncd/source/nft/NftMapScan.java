@@ -43,11 +43,11 @@ final class NftMapScan {
    * @return false if the map was removed or re-created; its missing elements must then not be
    *     replicated as deletions
    */
-  boolean scanAll(NftMaps kernelMaps) throws IOException {
+  boolean scanWholeMap(NftMaps kernelMaps) throws IOException {
     MapShape shape = map.shape();
     map.beginScan();
     kernelMaps.list(shape, this::onElement);
-    boolean same = lookUpElementsNotSeenInThisScan(kernelMaps, Long.MAX_VALUE);
+    boolean same = lookUpCachedElementsMissedByScan(kernelMaps, Long.MAX_VALUE);
     if (same) {
       map.endScan();
     }
@@ -62,12 +62,12 @@ final class NftMapScan {
    */
   boolean lookUpElementsThatExpireSoon(NftMaps kernelMaps) throws IOException {
     map.beginExpiryCheck();
-    return lookUpElementsNotSeenInThisScan(
+    return lookUpCachedElementsMissedByScan(
         kernelMaps,
         map.nowIgnoringBackwardClockStepsMs() + map.estimatedElementLifetimeMs() * 3 / 4);
   }
 
-  private boolean lookUpElementsNotSeenInThisScan(NftMaps kernelMaps, long expiringByMs)
+  private boolean lookUpCachedElementsMissedByScan(NftMaps kernelMaps, long expiringByMs)
       throws IOException {
     MapShape shape = map.shape();
     List<Bytes> missing = map.keysNotSeenInThisScan(LOOKUP_BATCH_SIZE, expiringByMs);

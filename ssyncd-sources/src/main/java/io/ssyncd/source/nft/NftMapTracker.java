@@ -199,12 +199,12 @@ final class NftMapTracker {
       known.setExpiryMs(index, endMs);
     }
     boolean shouldReport;
-    if (isNew && staleCheckScansLeft > 0 && wasAlreadyOutdatedAtFirstScan(element, endMs)) {
-      shouldReport = markElementOutdatedAndReturnFalse(index);
+    if (isNew && staleCheckScansLeft > 0 && isStaleLeftoverFromBeforeFirstScan(element, endMs)) {
+      shouldReport = skipOutdatedElement(index);
     } else if (compareWithCluster && !known.hasFlag(index, SEEN | OUTDATED)) {
       shouldReport = shouldReplaceReplicatedRecord(index, element, endMs);
     } else {
-      shouldReport = isNew || updateCacheAndCheckIfChanged(index, element, endMs);
+      shouldReport = isNew || updateCacheAndCheckIfReplicationNeeded(index, element, endMs);
     }
     known.setFlag(index, SEEN);
     if (shouldReport) {
@@ -221,9 +221,9 @@ final class NftMapTracker {
    * Updates the cached element, and returns whether its data or expiry changed enough to be
    * replicated.
    */
-  private boolean updateCacheAndCheckIfChanged(int index, Element element, long expiryMs) {
-    if (!known.hasData(index, element.data())) {
-      known.setData(index, element.data());
+  private boolean updateCacheAndCheckIfReplicationNeeded(int index, Element element, long expiryMs) {
+    if (!known.valueEquals(index, element.data())) {
+      known.setValue(index, element.data());
       known.setExpiryMs(index, expiryMs);
       return true;
     }
@@ -240,7 +240,7 @@ final class NftMapTracker {
     long unreportedMs = Math.abs(known.expiryMs(index) - known.reportedExpiryMs(index));
     return unreportedMs > EXPIRY_TOLERANCE_MS
         && (!moved && !earlier
-            || unreportedMs > minExpiryExtensionToReplicateMs(toEntry(element, expiryMs)));
+            || unreportedMs > refreshReplicationThresholdMs(toEntry(element, expiryMs)));
   }
 
   /**
@@ -249,7 +249,7 @@ final class NftMapTracker {
    * local element takes precedence regardless of its age.
    */
   private boolean shouldReplaceReplicatedRecord(int index, Element element, long expiryMs) {
-    known.setData(index, element.data());
+    known.setValue(index, element.data());
     known.setExpiryMs(index, expiryMs);
     known.clearFlag(index, EXPIRY_DECREASED);
     NftEntry local = toEntry(element, expiryMs);
@@ -257,18 +257,18 @@ final class NftMapTracker {
     SessionRecord replicated = reporter.table().get(record.key());
     if (replicated == null) {
       return !beforeFirstScan
-          || !(wasLastUsedBeforeClusterDeletion(record) || wasLastUsedBeforeMapClearOrPurge(record))
-          || markElementOutdatedAndReturnFalse(index);
+          || !(wasDeletedInClusterAfterLastLocalUse(record) || wasMapClearedOrPurgedAfterLastUse(record))
+          || skipOutdatedElement(index);
     }
     long replicatedEndMs = expiryMsOf(replicated, local);
     long later = expiryMs - replicatedEndMs;
     if (beforeFirstScan && later < -EXPIRY_TOLERANCE_MS) {
-      return markElementOutdatedAndReturnFalse(index);
+      return skipOutdatedElement(index);
     }
     known.setReportedExpiryMs(index, replicatedEndMs);
     return !record.sameTarget(replicated)
         || later < -EXPIRY_TOLERANCE_MS
-        || later > minExpiryExtensionToReplicateMs(local);
+        || later > refreshReplicationThresholdMs(local);
   }
 
   /**
@@ -284,7 +284,7 @@ final class NftMapTracker {
    * <p>This check runs only for {@link #STALE_CHECK_SCANS} scans, because it would also reject an
    * element that an operator adds with an old expiry time.
    */
-  private boolean wasAlreadyOutdatedAtFirstScan(Element element, long expiryMs) {
+  private boolean isStaleLeftoverFromBeforeFirstScan(Element element, long expiryMs) {
     NftEntry local = toEntry(element, expiryMs);
     if (local.usedMs() + EXPIRY_TOLERANCE_MS >= firstScanEndMs) {
       return false;
@@ -298,7 +298,7 @@ final class NftMapTracker {
     }
     SessionRecord replicated = reporter.table().get(record.key());
     return replicated == null
-        ? wasLastUsedBeforeClusterDeletion(record) || wasLastUsedBeforeMapClearOrPurge(record)
+        ? wasDeletedInClusterAfterLastLocalUse(record) || wasMapClearedOrPurgedAfterLastUse(record)
         : expiryMs + EXPIRY_TOLERANCE_MS < expiryMsOf(replicated, local);
   }
 
@@ -306,13 +306,13 @@ final class NftMapTracker {
    * Returns when a replicated record expires. A record in an unknown newer format is assumed to
    * have the local element's lifetime.
    */
-  private static long expiryMsOf(SessionRecord replicated, NftEntry local) {
-    return NftEntry.of(replicated)
+  private static long expiryMsOf(SessionRecord replicatedRecord, NftEntry localElement) {
+    return NftEntry.of(replicatedRecord)
         .map(NftEntry::endMs)
-        .orElse(replicated.usedMs() + local.lifeMs());
+        .orElse(replicatedRecord.usedMs() + localElement.lifeMs());
   }
 
-  private boolean markElementOutdatedAndReturnFalse(int index) {
+  private boolean skipOutdatedElement(int index) {
     known.setFlag(index, OUTDATED);
     known.setReportedExpiryMs(index, nowIgnoringBackwardClockStepsMs());
     return false;
@@ -322,7 +322,7 @@ final class NftMapTracker {
    * Returns whether the local element was last used before the cluster deleted its record, for
    * example under another leader.
    */
-  private boolean wasLastUsedBeforeClusterDeletion(OpaqueRecord local) {
+  private boolean wasDeletedInClusterAfterLastLocalUse(OpaqueRecord local) {
     OptionalLong dropped = reporter.table().droppedAtMs(local.key());
     return dropped.isPresent() && local.usedMs() + EXPIRY_TOLERANCE_MS < dropped.getAsLong();
   }
@@ -331,7 +331,7 @@ final class NftMapTracker {
    * Returns whether the element was last used before the latest clear or purge of its map, which
    * may have happened while this daemon was down.
    */
-  private boolean wasLastUsedBeforeMapClearOrPurge(OpaqueRecord local) {
+  private boolean wasMapClearedOrPurgedAfterLastUse(OpaqueRecord local) {
     OptionalLong watermark = reporter.table().clearedOrPurgedAtMs(local.key().scope());
     return watermark.isPresent() && local.usedMs() + EXPIRY_TOLERANCE_MS < watermark.getAsLong();
   }
@@ -341,7 +341,7 @@ final class NftMapTracker {
    * expiry time is replicated. This threshold limits the Raft log traffic that an active client
    * causes.
    */
-  private long minExpiryExtensionToReplicateMs(NftEntry localEntry) {
+  private long refreshReplicationThresholdMs(NftEntry localEntry) {
     return Math.max(EXPIRY_TOLERANCE_MS, localEntry.lifeMs() * refreshPercent / 100);
   }
 
@@ -423,13 +423,13 @@ final class NftMapTracker {
    *   <li>The element's deletion is still being replicated.
    * </ul>
    */
-  synchronized boolean isElementKnown(Bytes key) {
+  synchronized boolean wasElementSeenInLastScan(Bytes key) {
     int index = known.find(key);
     return index >= 0 && !known.hasFlag(index, OUTDATED) || reporter.isDeleting(toRecordKey(key));
   }
 
   /** Returns whether the element is not cached, or its cached expiry has passed. */
-  synchronized boolean isUnknownOrExpired(Bytes key) {
+  synchronized boolean isElementUncachedOrExpired(Bytes key) {
     int index = known.find(key);
     return index < 0 || known.expiryMs(index) <= nowIgnoringBackwardClockStepsMs();
   }

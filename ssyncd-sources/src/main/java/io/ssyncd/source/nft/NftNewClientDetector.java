@@ -65,7 +65,7 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
     for (NftMapTracker map : registry.allTrackers()) {
       List<Bytes> unknown =
           FlowKeys.candidateKeys(map.shape().key(), flow).stream()
-              .filter(map::isUnknownOrExpired)
+              .filter(map::isElementUncachedOrExpired)
               .toList();
       if (!unknown.isEmpty()) {
         lookUpElements(map, unknown);

@@ -120,8 +120,8 @@ final class NftPoller implements Runnable {
    * Returns whether the last scan of the map found the element. Always false if this poller is
    * stopped or runs on a standby. See {@link NftSource#has}.
    */
-  boolean isElementKnown(MapShape map, Bytes key) {
-    return !stopped && !reporter.isStandby() && registry.isElementKnown(map, key);
+  boolean wasElementSeenInLastScan(MapShape map, Bytes key) {
+    return !stopped && !reporter.isStandby() && registry.wasElementSeenInLastScan(map, key);
   }
 
   @Override
@@ -159,7 +159,7 @@ final class NftPoller implements Runnable {
     if (!begun) {
       return 0;
     }
-    long most = Math.min(LONGEST_PAUSE_NANOS, registry.nanosUntilDiscovery(now));
+    long most = Math.min(LONGEST_PAUSE_NANOS, registry.nanosUntilNextMapDiscovery(now));
     return Math.max(PollSchedule.SHORTEST_NANOS, schedule.idle(registry.names(), now, most));
   }
 
@@ -189,13 +189,13 @@ final class NftPoller implements Runnable {
     }
   }
 
-  private void onPollFailure(String why, @Nullable RuntimeException bug) {
+  private void onPollFailure(String why, @Nullable RuntimeException unexpectedException) {
     failed = true;
     health.connected(false);
     closeMaps();
     String text = "Cannot read the nftables maps, so their changes are not replicated: " + why;
     if (health.warn(UNAVAILABLE, "", text)) {
-      log.warn(text, bug);
+      log.warn(text, unexpectedException);
     }
   }
 
@@ -206,7 +206,7 @@ final class NftPoller implements Runnable {
       registry.requestEarlyMapDiscovery();
       schedule.hint(System.nanoTime());
     }
-    if (registry.discoverIfDue(openMapsIfNeeded(), System.nanoTime())) {
+    if (registry.discoverMapsIfDue(openMapsIfNeeded(), System.nanoTime())) {
       schedule.retain(registry.names());
       for (String code :
           List.of(
@@ -246,7 +246,7 @@ final class NftPoller implements Runnable {
       NftMaps from = openMapsIfNeeded();
       long begin = cpuOrElapsedTimeNanos(from);
       NftMapScan scan = new NftMapScan(map, clock.behindMillis(), () -> stopped);
-      boolean same = fullScan ? scan.scanAll(from) : scan.lookUpElementsThatExpireSoon(from);
+      boolean same = fullScan ? scan.scanWholeMap(from) : scan.lookUpElementsThatExpireSoon(from);
       long cost = cpuOrElapsedTimeNanos(from) - begin;
       long now = System.nanoTime();
       map.scheduleExpiryCheck(now, cost);

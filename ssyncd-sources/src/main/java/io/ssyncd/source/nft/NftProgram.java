@@ -63,8 +63,8 @@ final class NftProgram {
    * Checks an nft script with {@code nft -c}, without changing anything, and returns the error
    * lines.
    */
-  List<String> dryRun(String text) throws IOException {
-    return run(List.of("-c", "-f", "-"), text, line -> {});
+  List<String> validateScript(String script) throws IOException {
+    return run(List.of("-c", "-f", "-"), script, line -> {});
   }
 
   private List<String> run(List<String> arguments, String input, LineConsumer output)

@@ -56,7 +56,7 @@ final class NftProgramMaps implements NftMaps {
       return Optional.empty();
     }
     try {
-      return listMapDeclarations("table " + parsed.get().withoutMapPart(), name).stream()
+      return listMapDeclarations("table " + parsed.get().containingTable(), name).stream()
           .filter(map -> map.name().equals(name))
           .findFirst();
     } catch (NoSuchFileException e) {
@@ -112,7 +112,7 @@ final class NftProgramMaps implements NftMaps {
         script.appendElementToCommand("delete element " + map.name(), key, text.formatKey(key));
       }
       Set<Bytes> missing =
-          parseRefusals(map, script, nft.dryRun(script.build())).stream()
+          parseRefusals(map, script, nft.validateScript(script.build())).stream()
               .map(Refusal::key)
               .collect(Collectors.toSet());
       List<String> existing =
@@ -179,13 +179,13 @@ final class NftProgramMaps implements NftMaps {
     return refused;
   }
 
-  private static void throwOnError(String what, List<String> errorLines) throws IOException {
+  private static void throwOnError(String errorContext, List<String> errorLines) throws IOException {
     if (!errorLines.isEmpty()) {
       String first = errorLines.get(0);
       if (first.contains("No such file or directory")) {
-        throw new NoSuchFileException(what);
+        throw new NoSuchFileException(errorContext);
       }
-      throw new IOException(what + ": " + first.substring(0, Math.min(200, first.length())));
+      throw new IOException(errorContext + ": " + first.substring(0, Math.min(200, first.length())));
     }
   }
 

@@ -139,7 +139,7 @@ public final class NftSource implements SessionSource {
 
   @Override
   public SessionRecord resolveBackendConflict(SessionRecord local, SessionRecord replicated) {
-    return standbyElements.chooseLocalOrReplicatedRecord(local, replicated);
+    return standbyElements.resolveBackendConflict(local, replicated);
   }
 
   private void startPoller(NftPoller newPoller, PollerMode mode) {
@@ -178,7 +178,7 @@ public final class NftSource implements SessionSource {
    */
   public boolean has(MapShape map, Bytes key) {
     NftPoller current = poller;
-    return current != null && current.isElementKnown(map, key);
+    return current != null && current.wasElementSeenInLastScan(map, key);
   }
 
   @Override

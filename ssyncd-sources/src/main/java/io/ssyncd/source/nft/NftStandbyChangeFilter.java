@@ -52,7 +52,7 @@ final class NftStandbyChangeFilter {
    * created only recently. Otherwise the local element wins. See {@link
    * io.ssyncd.node.SessionSource#resolveBackendConflict}.
    */
-  SessionRecord chooseLocalOrReplicatedRecord(SessionRecord local, SessionRecord replicated) {
+  SessionRecord resolveBackendConflict(SessionRecord local, SessionRecord replicated) {
     boolean live =
         NftEntry.of(replicated).filter(entry -> entry.endMs() > local.usedMs()).isPresent();
     if (!live || !created.wasCreatedRecently(local.key(), local.usedMs())) {

@@ -54,12 +54,12 @@ public final class DumpEnd {
 
   void onFrame(PairFrame frame, long nanos) {
     lastFrameNanos = nanos;
-    if (endReason == How.NOT_YET && !belongsToDump(frame) && nanos - requestedNanos >= quietNanos) {
+    if (endReason == How.NOT_YET && !mayBePartOfInitialDump(frame) && nanos - requestedNanos >= quietNanos) {
       endReason = How.NEWS;
     }
   }
 
-  private boolean belongsToDump(PairFrame frame) {
+  private boolean mayBePartOfInitialDump(PairFrame frame) {
     if (frame instanceof PairFrame.Session session) {
       sessionsSeen = true;
       return session.added();

@@ -130,7 +130,7 @@ final class LegacyFrameImporter {
     cancelDeletion(key);
     HttpSession session = sessions.toSessionIfChanged(frame, isLiveUpdate);
     if (session == null) {
-      includeUnchangedRecordInStatistics(key);
+      countUnchangedRecordAsImported(key);
       return;
     }
     submitMutationBlocking(PoundSessionImporter.toPutMutation(session));
@@ -157,7 +157,7 @@ final class LegacyFrameImporter {
       submitMutationBlocking(new Mutation.Put(entry));
       countRecordAsAddedOrUpdated(key);
     } else {
-      includeUnchangedRecordInStatistics(key);
+      countUnchangedRecordAsImported(key);
     }
   }
 
@@ -179,20 +179,20 @@ final class LegacyFrameImporter {
    * Adds an unchanged record to the set of imported records, although its frame was skipped. Does
    * nothing if the record was never imported and the cluster does not have it.
    */
-  private void includeUnchangedRecordInStatistics(SessionKey key) {
+  private void countUnchangedRecordAsImported(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicatedRecord(key) != null) {
       boolean unused = importedKeys.add(key, connection);
     }
   }
 
-  private void onDeletion(SessionKey key, DeletionTiming deletion) throws ImportOverException {
+  private void onDeletion(SessionKey key, DeletionTiming timing) throws ImportOverException {
     boolean waits = key instanceof RecentKey recent && entries.isTracked(recent);
     if (keyMapper.findReplicatedRecord(key) == null && !importedKeys.contains(key) && !waits) {
       countersFor(key).unchanged++;
       return;
     }
-    if (deletion == DeletionTiming.IMMEDIATE) {
-      remove(key);
+    if (timing == DeletionTiming.IMMEDIATE) {
+      deleteReplicatedRecord(key);
     } else {
       pendingDeletions.add(
           key,
@@ -219,7 +219,7 @@ final class LegacyFrameImporter {
    * Returns whether the cluster's copy of the record has a later last-use time than the copy that
    * the legacy master deleted.
    */
-  private boolean hasClusterSeenLaterUseThanMaster(SessionKey key) {
+  private boolean wasUsedInClusterLaterThanOnMaster(SessionKey key) {
     SessionRecord replicated = keyMapper.findReplicatedRecord(key);
     return replicated != null
         && earliestPossibleLastUseMs(replicated)
@@ -233,7 +233,7 @@ final class LegacyFrameImporter {
         : ((RecentEntry) record).lastSeenMs() - RecentEntryImporter.TOLERANCE_MS;
   }
 
-  private void remove(SessionKey key) throws ImportOverException {
+  private void deleteReplicatedRecord(SessionKey key) throws ImportOverException {
     submitMutationBlocking(new Mutation.Delete(keyMapper.toReplicatedKey(key)));
     importedKeys.remove(key);
     countersFor(key).removed++;
@@ -256,12 +256,12 @@ final class LegacyFrameImporter {
       }
       if (waiting > 1 && importedKeys.count(part) <= waiting) {
         countersFor(key).kept += pendingDeletions.discardGroup(part);
-      } else if (hasClusterSeenLaterUseThanMaster(key)) {
+      } else if (wasUsedInClusterLaterThanOnMaster(key)) {
         pendingDeletions.removeProcessedDeletion(key);
         countersFor(key).kept++;
       } else {
         pendingDeletions.removeProcessedDeletion(key);
-        remove(key);
+        deleteReplicatedRecord(key);
       }
     }
   }

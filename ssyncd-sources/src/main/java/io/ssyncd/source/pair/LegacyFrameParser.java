@@ -155,14 +155,14 @@ final class LegacyFrameParser {
    * Reads length-prefixed bytes that Pound uses as a C string, so they must be non-empty and
    * contain no NUL.
    */
-  private static Bytes readCString(ByteBuffer in, String what) throws FrameRefusedException {
+  private static Bytes readCString(ByteBuffer in, String fieldName) throws FrameRefusedException {
     Bytes text = readBytes(in, in.get() & 0xff);
     if (text.length() == 0) {
-      throw new FrameRefusedException("empty-" + what);
+      throw new FrameRefusedException("empty-" + fieldName);
     }
     for (int i = 0; i < text.length(); i++) {
       if (text.at(i) == 0) {
-        throw new FrameRefusedException("nul-in-" + what);
+        throw new FrameRefusedException("nul-in-" + fieldName);
       }
     }
     return text;

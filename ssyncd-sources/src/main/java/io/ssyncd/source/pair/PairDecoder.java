@@ -115,8 +115,8 @@ public final class PairDecoder {
     out.accept(decodedFrame);
   }
 
-  private MalformedFrameException createAndRememberFramingError(String what) {
-    MalformedFrameException made = new MalformedFrameException(offset, what);
+  private MalformedFrameException createAndRememberFramingError(String problem) {
+    MalformedFrameException made = new MalformedFrameException(offset, problem);
     fault = made;
     return made;
   }

@@ -105,10 +105,10 @@ final class PoundSessionImporter {
         && isExpired(known, ttlMs(key), clock.millis());
   }
 
-  private boolean isExpired(HttpSession session, long ttl, long now) {
-    return ttl > 0
-        && session.lastAccessMs() / 1000 + ttl / 1000 < now / 1000
-        && !clock.wasSetForwardWithin(ttl);
+  private boolean isExpired(HttpSession session, long ttlMs, long nowMs) {
+    return ttlMs > 0
+        && session.lastAccessMs() / 1000 + ttlMs / 1000 < nowMs / 1000
+        && !clock.wasSetForwardWithin(ttlMs);
   }
 
   /**
@@ -135,11 +135,11 @@ final class PoundSessionImporter {
     return config == null ? 0 : config.ttl(key).map(ttl -> ttl.toMillis()).orElse(0L);
   }
 
-  private @Nullable FarmConfig farmConfig(String name) {
-    if (!farms.containsKey(name) && farms.size() >= MAX_CACHED_FARMS) {
+  private @Nullable FarmConfig farmConfig(String farmName) {
+    if (!farms.containsKey(farmName) && farms.size() >= MAX_CACHED_FARMS) {
       farms.clear();
     }
-    return farms.computeIfAbsent(name, options.farms()).orElse(null);
+    return farms.computeIfAbsent(farmName, options.farms()).orElse(null);
   }
 
   private static final int MAX_CACHED_FARMS = 1024;

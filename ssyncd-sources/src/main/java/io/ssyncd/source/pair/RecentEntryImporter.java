@@ -244,13 +244,13 @@ final class RecentEntryImporter {
   }
 
   /**
-   * Returns the timestamps of an xt_recent ring buffer, oldest first. {@code index} normally points
+   * Returns the timestamps of an xt_recent ring buffer, oldest first. {@code oldestIndex} normally points
    * to the oldest one. If the index is wrong, as with large rings, the values are sorted, which is
    * safe because a 64-bit counter does not wrap.
    */
-  static long[] orderTimestampsOldestFirst(long[] ring, int index) {
+  static long[] orderTimestampsOldestFirst(long[] ring, int oldestIndex) {
     long[] turned = new long[ring.length];
-    int from = index < ring.length ? index : 0;
+    int from = oldestIndex < ring.length ? oldestIndex : 0;
     boolean ascending = true;
     for (int i = 0; i < ring.length; i++) {
       turned[i] = ring[(from + i) % ring.length];

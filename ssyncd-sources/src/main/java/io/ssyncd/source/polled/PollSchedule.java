@@ -128,7 +128,7 @@ public final class PollSchedule {
     if (timing.scans == 0) {
       timing.nextHintAllowedNanos = now;
     }
-    timing.recordCost(costNanos);
+    timing.recordScanCost(costNanos);
     timing.lastScanNanos = now;
     if (timing.hinted) {
       timing.hinted = false;
@@ -240,22 +240,22 @@ public final class PollSchedule {
    * Returns a table's scan interval. The interval is lengthened if the table's scans would use more
    * than half of the CPU budget, or if the scans of all tables together would exceed the budget.
    */
-  private long scanIntervalNanos(TableScanState timing) {
+  private long scanIntervalNanos(TableScanState tableState) {
     double share = 0;
     for (TableScanState each : tables.values()) {
       share += each.scanCostNanos() / intervalIgnoringOtherTablesNanos(each);
     }
-    long pause = (long) (intervalIgnoringOtherTablesNanos(timing) * Math.max(1, share / maxShare));
-    long warmUp = Math.max(WARM_UP_NANOS, (long) (timing.scanCostNanos() / WARM_UP_SHARE));
-    return timing.scans < LOOKS_WEIGHED ? Math.min(pause, warmUp) : pause;
+    long pause = (long) (intervalIgnoringOtherTablesNanos(tableState) * Math.max(1, share / maxShare));
+    long warmUp = Math.max(WARM_UP_NANOS, (long) (tableState.scanCostNanos() / WARM_UP_SHARE));
+    return tableState.scans < LOOKS_WEIGHED ? Math.min(pause, warmUp) : pause;
   }
 
-  private double intervalIgnoringOtherTablesNanos(TableScanState timing) {
+  private double intervalIgnoringOtherTablesNanos(TableScanState tableState) {
     long wanted =
-        timing.unchangedScans < QUIET_SCANS
+        tableState.unchangedScans < QUIET_SCANS
             ? Math.max(SHORTEST_NANOS, intervalNanos / ACTIVE_SPEEDUP)
             : intervalNanos;
-    return Math.max(wanted, timing.scanCostNanos() / (maxShare / 2));
+    return Math.max(wanted, tableState.scanCostNanos() / (maxShare / 2));
   }
 
   private static final class TableScanState {
@@ -278,7 +278,7 @@ public final class PollSchedule {
      */
     long nextHintAllowedNanos;
 
-    void recordCost(long nanos) {
+    void recordScanCost(long nanos) {
       costs[scans % LOOKS_WEIGHED] = nanos;
       scans = scans == 2 * LOOKS_WEIGHED ? LOOKS_WEIGHED + 1 : scans + 1;
       cost = Long.MAX_VALUE;

@@ -51,17 +51,17 @@ final class CanarySession {
    * Creates the dummy session for one dump, in the first service that has sticky sessions and a
    * backend.
    *
-   * @param number distinguishes this dummy session from earlier ones that are still in Pound
+   * @param dumpSequenceNumber distinguishes this dummy session from earlier ones that are still in Pound
    * @return empty if the farm has no such service
    */
-  static Optional<HttpSession> create(FarmConfig farm, String name, long number) {
+  static Optional<HttpSession> create(FarmConfig farm, String farmName, long dumpSequenceNumber) {
     for (int l = 0; l < farm.listeners().size(); l++) {
       List<FarmConfig.Service> services = farm.listeners().get(l).services();
       for (int s = 0; s < services.size(); s++) {
         if (services.get(s).keepsSessions() && !services.get(s).backends().isEmpty()) {
-          Bytes key = Bytes.utf8(PREFIX.latin1() + Long.toHexString(number));
+          Bytes key = Bytes.utf8(PREFIX.latin1() + Long.toHexString(dumpSequenceNumber));
           return Optional.of(
-              new HttpSession(new HttpKey(name, l, s, key), 0, ADDRESS, LAST_ACCESS_MS));
+              new HttpSession(new HttpKey(farmName, l, s, key), 0, ADDRESS, LAST_ACCESS_MS));
         }
       }
     }

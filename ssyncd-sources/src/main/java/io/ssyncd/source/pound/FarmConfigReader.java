@@ -117,7 +117,7 @@ final class FarmConfigReader {
     int port = 0;
     List<ParsedService> services = new ArrayList<>();
     for (PoundConfigLine line = nextLineInBlock(block);
-        !isEnd(line);
+        !isEndDirective(line);
         line = nextLineInBlock(block)) {
       switch (line.lowerCaseDirective()) {
         case "address" -> address = line.wordArgument();
@@ -128,7 +128,7 @@ final class FarmConfigReader {
     }
     requireDirective(!address.isEmpty(), block, "Address");
     requireDirective(port != 0, block, "Port");
-    digest.finishListener(port);
+    digest.addListenerAfterItsServices(port);
     String host = address.indexOf(':') < 0 ? address : "[" + address + "]";
     for (int s = 0; s < services.size(); s++) {
       ParsedService each = services.get(s);
@@ -159,7 +159,7 @@ final class FarmConfigReader {
     boolean serviceIgnoreCase = ignoreCase;
     boolean disabled = false;
     for (PoundConfigLine line = nextLineInBlock(block);
-        !isEnd(line);
+        !isEndDirective(line);
         line = nextLineInBlock(block)) {
       switch (line.lowerCaseDirective()) {
         case "backend" -> {
@@ -179,7 +179,7 @@ final class FarmConfigReader {
             throw line.syntaxError(
                 "a second Session is not allowed in the " + describeBlock(block));
           }
-          sessions = parseSession(line);
+          sessions = parseSessionBlock(line);
         }
         case "orurls" ->
             requests.add(parseOrUrlsBlock(line) + (serviceIgnoreCase ? " in any case" : ""));
@@ -206,7 +206,7 @@ final class FarmConfigReader {
     int port = 0;
     boolean disabled = false;
     for (PoundConfigLine line = nextLineInBlock(block);
-        !isEnd(line);
+        !isEndDirective(line);
         line = nextLineInBlock(block)) {
       switch (line.lowerCaseDirective()) {
         case "address" -> address = line.wordArgument();
@@ -234,13 +234,13 @@ final class FarmConfigReader {
     return Backend.REDIRECT;
   }
 
-  private SessionSettings parseSession(PoundConfigLine block) throws FarmConfigException {
+  private SessionSettings parseSessionBlock(PoundConfigLine block) throws FarmConfigException {
     block.requireNoArgument();
     SessionType type = SessionType.NONE;
     int ttl = 0;
     String id = "";
     for (PoundConfigLine line = nextLineInBlock(block);
-        !isEnd(line);
+        !isEndDirective(line);
         line = nextLineInBlock(block)) {
       switch (line.lowerCaseDirective()) {
         case "type" -> {
@@ -280,7 +280,7 @@ final class FarmConfigReader {
     block.requireNoArgument();
     SortedSet<String> patterns = new TreeSet<>();
     for (PoundConfigLine line = nextLineInBlock(block);
-        !isEnd(line);
+        !isEndDirective(line);
         line = nextLineInBlock(block)) {
       skipDirective(line, block);
       patterns.add(line.normalized());
@@ -297,7 +297,7 @@ final class FarmConfigReader {
     return line;
   }
 
-  private static boolean isEnd(PoundConfigLine line) throws FarmConfigException {
+  private static boolean isEndDirective(PoundConfigLine line) throws FarmConfigException {
     if (!line.lowerCaseDirective().equals("end")) {
       return false;
     }
@@ -305,10 +305,10 @@ final class FarmConfigReader {
     return true;
   }
 
-  private static void requireDirective(boolean present, PoundConfigLine block, String what)
+  private static void requireDirective(boolean present, PoundConfigLine block, String directiveName)
       throws FarmConfigException {
     if (!present) {
-      throw block.syntaxError("the " + block.directive() + " block has no " + what);
+      throw block.syntaxError("the " + block.directive() + " block has no " + directiveName);
     }
   }
 

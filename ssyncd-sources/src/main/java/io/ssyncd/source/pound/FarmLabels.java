@@ -99,10 +99,10 @@ final class FarmLabels {
   static FarmLabels forStickyServices(FarmConfig config, List<PoundServiceIdentity> services) {
     return new FarmLabels(
         config,
-        services.stream().filter(each -> serviceConfig(config, each).keepsSessions()).toList());
+        services.stream().filter(each -> findServiceInConfig(config, each).keepsSessions()).toList());
   }
 
-  private static FarmConfig.Service serviceConfig(FarmConfig config, PoundServiceIdentity service) {
+  private static FarmConfig.Service findServiceInConfig(FarmConfig config, PoundServiceIdentity service) {
     return config.listeners().get(service.listener()).services().get(service.service());
   }
 
@@ -112,7 +112,7 @@ final class FarmLabels {
     Map<ServiceWithStableIds, List<ServiceKey>> texts = new LinkedHashMap<>();
     Map<ServiceKey, List<CandidateServiceForStableId>> owners = new HashMap<>();
     for (PoundServiceIdentity names : services) {
-      ServiceWithStableIds service = new ServiceWithStableIds(names, serviceConfig(config, names));
+      ServiceWithStableIds service = new ServiceWithStableIds(names, findServiceInConfig(config, names));
       int number = equal.merge(names.port() + " " + names.combinedIdentityText(), 1, Integer::sum);
       backendsByPort
           .computeIfAbsent(service.port, p -> new HashSet<>())
@@ -135,14 +135,14 @@ final class FarmLabels {
    * ambiguous if it matches several services.
    */
   private void assignStableIdOrMarkAmbiguous(
-      ServiceKey label, List<CandidateServiceForStableId> matchingServices) {
+      ServiceKey stableId, List<CandidateServiceForStableId> matchingServices) {
     List<CandidateServiceForStableId> first =
         matchingServices.stream().filter(owner -> !owner.lowPriority()).toList();
     List<CandidateServiceForStableId> count = first.isEmpty() ? matchingServices : first;
     if (count.size() == 1) {
-      byLabel.put(label, count.get(0).service());
+      byLabel.put(stableId, count.get(0).service());
     } else {
-      ambiguous.add(label);
+      ambiguous.add(stableId);
     }
   }
 

@@ -220,7 +220,7 @@ public final class FrameDecoder {
             key,
             in.getInt(idsOffset + 8) & HttpKey.MAX_ID,
             interner.address(readCString(in, addressOffset, action, "address")),
-            validateSeconds(in.getLong(timeAt)) * 1000);
+            requireValidLastAccessSeconds(in.getLong(timeAt)) * 1000);
     frame =
         switch (action) {
           case ACTION_ADD -> new Frame.Add(session);
@@ -245,18 +245,18 @@ public final class FrameDecoder {
     }
   }
 
-  private void requireExpectedFarmName(ByteBuffer in, int at, int availableBytes, int length)
+  private void requireExpectedFarmName(ByteBuffer in, int nameOffset, int availableBytes, int nameLength)
       throws MalformedFrameException {
-    boolean same = length == farmBytes.length;
+    boolean same = nameLength == farmBytes.length;
     for (int i = 0; same && i < availableBytes; i++) {
-      same = in.get(at + i) == farmBytes[i];
+      same = in.get(nameOffset + i) == farmBytes[i];
     }
     if (!same) {
       throw new MalformedFrameException(offset, "belongs to a farm other than " + farm);
     }
   }
 
-  private long validateSeconds(long seconds) throws MalformedFrameException {
+  private long requireValidLastAccessSeconds(long seconds) throws MalformedFrameException {
     if (seconds < 0 || seconds > PoundFrameFormat.MAX_SECONDS) {
       throw new MalformedFrameException(
           offset, "has the invalid last-access time " + Long.toUnsignedString(seconds));
@@ -277,7 +277,7 @@ public final class FrameDecoder {
   }
 
   /** Reads the string whose length byte is at offset {@code at}. */
-  private Bytes readCString(ByteBuffer in, int at, int action, String what)
+  private Bytes readCString(ByteBuffer in, int at, int action, String fieldName)
       throws MalformedFrameException {
     int declaredLength = in.get(at) & 0xff;
     int length = 0;
@@ -285,7 +285,7 @@ public final class FrameDecoder {
       length++;
     }
     if (length < declaredLength && action != ACTION_WRITE) {
-      throw new MalformedFrameException(offset, "has a NUL byte in its " + what);
+      throw new MalformedFrameException(offset, "has a NUL byte in its " + fieldName);
     }
     int position = in.position();
     Bytes text = Bytes.read(in.position(at + 1), length);

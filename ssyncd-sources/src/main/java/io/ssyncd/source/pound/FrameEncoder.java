@@ -93,11 +93,11 @@ public final class FrameEncoder {
     return true;
   }
 
-  private static void requireValidPoundString(String what, Bytes bytes) {
+  private static void requireValidPoundString(String fieldName, Bytes bytes) {
     if (!fits(bytes)) {
       throw new IllegalArgumentException(
           "Pound cannot accept this "
-              + what
+              + fieldName
               + " of "
               + bytes.length()
               + " bytes: it is empty, too long, or contains a NUL byte");

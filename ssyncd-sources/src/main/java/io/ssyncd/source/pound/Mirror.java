@@ -116,8 +116,8 @@ public final class Mirror {
     return all;
   }
 
-  private Mirrored decodeSession(PackedView.Cursor at) {
-    return decodeSession(at.bytes(), at.offset(), at.length());
+  private Mirrored decodeSession(PackedView.Cursor cursor) {
+    return decodeSession(cursor.bytes(), cursor.offset(), cursor.length());
   }
 
   /** Returns the number of sessions. */
@@ -222,11 +222,11 @@ public final class Mirror {
   }
 
   /** Removes the matching sessions one by one, so that other threads can add more meanwhile. */
-  void removeIf(Predicate<HttpSession> test) {
+  void removeIf(Predicate<HttpSession> filter) {
     PackedView.Cursor each = snapshotSessions().cursor();
     while (each.next()) {
       HttpSession session = decodeSession(each).session();
-      if (test.test(session)) {
+      if (filter.test(session)) {
         removeIfUnchanged(session);
       }
     }

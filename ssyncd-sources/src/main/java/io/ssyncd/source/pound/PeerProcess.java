@@ -194,8 +194,8 @@ public record PeerProcess(long pid, long startTicks) {
       }
     }
 
-    private static Path procFilePath(long pid, String name) {
-      return PROC.resolve(Long.toString(pid)).resolve(name);
+    private static Path procFilePath(long pid, String fileName) {
+      return PROC.resolve(Long.toString(pid)).resolve(fileName);
     }
   }
 }

@@ -23,7 +23,7 @@ final class PoundConfigDigest {
   private final List<String> pendingServices = new ArrayList<>();
 
   /** Adds a listener. Must be called after its services have been added. */
-  void finishListener(int port) {
+  void addListenerAfterItsServices(int port) {
     services.add("listener " + port);
     pendingServices.forEach(service -> services.add("port " + port + "\n" + service));
     pendingServices.clear();
@@ -32,15 +32,15 @@ final class PoundConfigDigest {
   /**
    * Adds a service.
    *
-   * @param id the {@code ID} from its Session block, or empty if the session type has none
-   * @param requests the configuration lines that select the service's requests
+   * @param sessionIdDirective the {@code ID} from its Session block, or empty if the session type has none
+   * @param requestMatchingRules the configuration lines that select the service's requests
    */
-  void addService(Service service, String id, SortedSet<String> requests) {
+  void addService(Service service, String sessionIdDirective, SortedSet<String> requestMatchingRules) {
     List<String> lines = new ArrayList<>();
     lines.add("service " + service.name());
-    lines.addAll(requests);
+    lines.addAll(requestMatchingRules);
     if (service.keepsSessions()) {
-      lines.add("session " + service.type() + " " + service.ttl().toSeconds() + " " + id);
+      lines.add("session " + service.type() + " " + service.ttl().toSeconds() + " " + sessionIdDirective);
       SortedSet<String> backends = new TreeSet<>();
       service.backends().forEach(backend -> backends.add(formatBackendForDigest(backend)));
       lines.addAll(backends);

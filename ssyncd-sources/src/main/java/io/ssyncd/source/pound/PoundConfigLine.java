@@ -14,7 +14,7 @@ import java.util.Locale;
  */
 record PoundConfigLine(Path file, int number, String directive, String rest) {
   /** Parses a line. Blank lines and comments get an empty directive. */
-  static PoundConfigLine parse(Path file, int number, String text) {
+  static PoundConfigLine parse(Path file, int lineNumber, String text) {
     int from = skipBlanks(text, 0);
     int to = from;
     if (from < text.length() && text.charAt(from) != '#') {
@@ -24,7 +24,7 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
     }
     String directive = text.substring(from, to);
     String rest = directive.isEmpty() ? "" : text.substring(skipBlanks(text, to));
-    return new PoundConfigLine(file, number, directive, rest);
+    return new PoundConfigLine(file, lineNumber, directive, rest);
   }
 
   /** Returns the directive in lower case, because Pound's directives are case-insensitive. */

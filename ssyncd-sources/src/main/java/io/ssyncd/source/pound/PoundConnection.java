@@ -247,11 +247,11 @@ public final class PoundConnection {
   }
 
   /** Stops all sending and fails any dump in progress. Called after the read loop has exited. */
-  void onReaderExit(String why) {
+  void onReadLoopExit(String reason) {
     sender.close();
     DumpEndDetector activeDump = dump;
     if (activeDump != null) {
-      activeDump.result().completeExceptionally(new IOException(why));
+      activeDump.result().completeExceptionally(new IOException(reason));
     }
   }
 

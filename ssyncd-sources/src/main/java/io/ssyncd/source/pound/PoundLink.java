@@ -139,7 +139,7 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Returns the number of session additions and updates that Pound reported outside dumps. */
-  long clientEventCount() {
+  long sessionAddOrUpdateEventCount() {
     return frames.liveSessionAddOrUpdateCount();
   }
 
@@ -294,8 +294,8 @@ public final class PoundLink implements AutoCloseable {
     }
   }
 
-  private Warning unreachableWarning(@Nullable String why) {
-    return WarningCatalogue.POUND_UNREACHABLE.createWarning(path + ": " + why);
+  private Warning unreachableWarning(@Nullable String reason) {
+    return WarningCatalogue.POUND_UNREACHABLE.createWarning(path + ": " + reason);
   }
 
   /**
@@ -320,7 +320,7 @@ public final class PoundLink implements AutoCloseable {
       if (!closing) {
         health.onConnectionFailure(end);
       }
-      now.onReaderExit(end.text());
+      now.onReadLoopExit(end.text());
       new PoundGracefulClose(path, now.peer(), config, buffer)
           .close(socket, now.didSendTimeOutMidFrame());
     }
@@ -423,10 +423,10 @@ public final class PoundLink implements AutoCloseable {
     }
   }
 
-  private void sleepUnlessClosed(Duration time) {
+  private void sleepUnlessClosed(Duration duration) {
     backoffLock.lock();
     try {
-      long left = time.toNanos();
+      long left = duration.toNanos();
       while (left > 0 && !closing) {
         left = wake.awaitNanos(left);
       }

@@ -42,11 +42,11 @@ final class PoundLinkHealth {
   }
 
   /** Records why there is no connection to Pound, and logs the reason if it has changed. */
-  void onConnectionFailure(Warning why) {
-    if (!Objects.equals(problem, why)) {
-      log.warn("Farm {}: {}", config.farm(), why.text());
+  void onConnectionFailure(Warning reason) {
+    if (!Objects.equals(problem, reason)) {
+      log.warn("Farm {}: {}", config.farm(), reason.text());
     }
-    problem = why;
+    problem = reason;
   }
 
   /** Records that Pound sent data that is not a valid frame. */
@@ -98,9 +98,9 @@ final class PoundLinkHealth {
     return all;
   }
 
-  private void addConnectionWarnings(PoundConnection connection, List<Warning> all) {
+  private void addConnectionWarnings(PoundConnection connection, List<Warning> warnings) {
     if (connection.isStalled()) {
-      all.add(
+      warnings.add(
           WarningCatalogue.POUND_STALLED.createWarning(
               config.socket()
                   + ": Pound does not respond on its session socket. Check whether the Pound"
@@ -108,7 +108,7 @@ final class PoundLinkHealth {
     }
     Dump dump = connection.lastDump();
     if (dump != null && dump.liveness() == Dump.Liveness.DEAF) {
-      all.add(noEventsWarning(config.socket(), connection.peer().process()));
+      warnings.add(noEventsWarning(config.socket(), connection.peer().process()));
     }
   }
 

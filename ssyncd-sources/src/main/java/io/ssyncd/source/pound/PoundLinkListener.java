@@ -19,14 +19,14 @@ interface PoundLinkListener {
   /**
    * Called when Pound reports a session, after the {@link Mirror} was updated.
    *
-   * @param dumping whether the session may be part of a dump instead of a live event
+   * @param duringSessionDump whether the session may be part of a dump instead of a live event
    */
-  default void onSessionReported(Mirrored session, boolean dumping) {}
+  default void onSessionReported(Mirrored session, boolean duringSessionDump) {}
 
   /**
    * Called when Pound reports a deletion, after the session was removed from the {@link Mirror}.
    */
-  default void onSessionDeleted(HttpKey key, @Nullable Mirrored last) {}
+  default void onSessionDeleted(HttpKey key, @Nullable Mirrored lastKnownSession) {}
 
   /**
    * Called on the link's executor when a dump is complete.

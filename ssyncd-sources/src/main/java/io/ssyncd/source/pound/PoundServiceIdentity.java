@@ -79,11 +79,11 @@ record PoundServiceIdentity(
    * Returns the string that identifies a backend: its address and port, or the configuration line
    * for a redirect.
    *
-   * @param line the configuration line, used only for a redirect
+   * @param redirectConfigLine the configuration line, used only for a redirect
    */
-  static String backendIdentity(Backend backend, String line) {
+  static String backendIdentity(Backend backend, String redirectConfigLine) {
     if (backend.kind() == BackendKind.REDIRECT) {
-      return line + ":0";
+      return redirectConfigLine + ":0";
     }
     String address =
         BackendAddress.parse(backend.address())

@@ -82,7 +82,7 @@ public final class PoundSource implements SessionSource {
       binding.rememberExpectedPoundProcess(
           now == null ? null : now.peer().process(), link.written());
     }
-    runOnWorker(this::resyncToClusterIfDumpIsAvailable);
+    runOnWorker(this::publishPoundSessionsIfDumpIsAvailable);
   }
 
   @Override
@@ -154,7 +154,7 @@ public final class PoundSource implements SessionSource {
     synchronized (lock) {
       publisher.onIngestQueueCapacityAvailable();
     }
-    runOnWorker(this::resyncToClusterIfDumpIsAvailable);
+    runOnWorker(this::publishPoundSessionsIfDumpIsAvailable);
   }
 
   private void runOnWorker(Runnable task) {
@@ -199,7 +199,7 @@ public final class PoundSource implements SessionSource {
    * state. Does nothing if no session dump from Pound has completed, or if Pound sends no session
    * events. The next completed dump then triggers this comparison.
    */
-  private void resyncToClusterIfDumpIsAvailable() {
+  private void publishPoundSessionsIfDumpIsAvailable() {
     PoundConnection now = link.currentConnection();
     if (now == null || !checkMayPublishAndHandlePoundRestart(now.peer().process())) {
       return;
@@ -337,7 +337,7 @@ public final class PoundSource implements SessionSource {
     List<HttpKey> unconfirmed;
     PoundKeyScheme keyScheme;
     synchronized (lock) {
-      publisher.publishDueDeletes();
+      publisher.publishDueDeletions();
       keyScheme = publisher.keyScheme();
       unconfirmed = publisher.pendingDeletions().submittedButUncommittedKeys();
     }
@@ -395,7 +395,7 @@ public final class PoundSource implements SessionSource {
               && !publisher.keyScheme().equals(now);
     }
     if (changed) {
-      resyncToClusterIfDumpIsAvailable();
+      publishPoundSessionsIfDumpIsAvailable();
     }
   }
 
@@ -472,7 +472,7 @@ public final class PoundSource implements SessionSource {
 
   @Override
   public long traffic() {
-    return link.clientEventCount();
+    return link.sessionAddOrUpdateEventCount();
   }
 
   /**
@@ -531,7 +531,7 @@ public final class PoundSource implements SessionSource {
 
     @Override
     public void onDumpComplete(Dump dump, List<Mirrored> absent) {
-      resyncToClusterIfDumpIsAvailable();
+      publishPoundSessionsIfDumpIsAvailable();
       synchronized (lock) {
         publisher.onSessionsMissingFromDump(absent);
       }

@@ -35,8 +35,8 @@ final class PoundUserCheck {
     return user.or(farm::configuredPoundUser);
   }
 
-  private static boolean isUidOf(int uid, String name) {
-    Passwd entry = POSIX.getpwnam(name);
+  private static boolean isUidOf(int uid, String userName) {
+    Passwd entry = POSIX.getpwnam(userName);
     return entry != null && uid == (int) entry.getUID();
   }
 

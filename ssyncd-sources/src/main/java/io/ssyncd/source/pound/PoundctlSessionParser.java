@@ -104,7 +104,7 @@ final class PoundctlSessionParser {
       to.session(
           listener,
           service,
-          Bytes.of(PoundctlXmlReader.decodeBytes(key)),
+          Bytes.of(PoundctlXmlReader.decodeAttributeValue(key)),
           longAttribute("backend"));
     }
   }

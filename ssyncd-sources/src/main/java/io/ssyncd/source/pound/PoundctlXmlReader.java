@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * line, but attribute values contain raw bytes, and only quotes are escaped, with a backslash.
  *
  * <p>Bytes of a key or name that are special in XML are mapped to Unicode's private use area;
- * {@link #decodeBytes} reverses the mapping. Backend elements are dropped, because they are not
+ * {@link #decodeAttributeValue} reverses the mapping. Backend elements are dropped, because they are not
  * needed and a UNIX socket address is printed as binary data.
  */
 final class PoundctlXmlReader extends Reader {
@@ -34,7 +34,7 @@ final class PoundctlXmlReader extends Reader {
   }
 
   /** Restores the original bytes of an attribute value that the XML parser returned. */
-  static byte[] decodeBytes(String value) {
+  static byte[] decodeAttributeValue(String value) {
     byte[] bytes = new byte[value.length()];
     for (int i = 0; i < bytes.length; i++) {
       char c = value.charAt(i);

@@ -42,11 +42,11 @@ public final class SentSessions {
   }
 
   /** Adds sessions that are about to be sent. Must be called on the thread that writes to Pound. */
-  public void add(List<HttpSession> sent) {
-    for (HttpSession session : sent) {
+  public void add(List<HttpSession> sessionsToSend) {
+    for (HttpSession session : sessionsToSend) {
       Mirrored unused = sessions.put(session, 0);
     }
-    addedSincePruning += sent.size();
+    addedSincePruning += sessionsToSend.size();
   }
 
   /**
@@ -90,8 +90,8 @@ public final class SentSessions {
   }
 
   /** Removes the matching sessions one by one, so that other threads can add more meanwhile. */
-  public void removeIf(Predicate<HttpSession> test) {
-    sessions.removeIf(test);
+  public void removeIf(Predicate<HttpSession> filter) {
+    sessions.removeIf(filter);
   }
 
   /** Returns a snapshot of the keys. */

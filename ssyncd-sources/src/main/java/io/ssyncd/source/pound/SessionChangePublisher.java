@@ -166,11 +166,11 @@ final class SessionChangePublisher {
     if (!newer) {
       session.setLastVersionSubmittedToCluster(replicatedVersion);
     } else if (!link.farm().isExpired(now, config.clock())) {
-      publishExistingSessionIfAdoptSettingAllows(session, replicatedVersion);
+      publishOrSkipPreexistingSession(session, replicatedVersion);
     }
   }
 
-  private void publishExistingSessionIfAdoptSettingAllows(
+  private void publishOrSkipPreexistingSession(
       Mirrored session, @Nullable HttpSession replicatedVersion) {
     if (skippingExistingSessions) {
       session.setVersionSkippedByLeader(session.session());
@@ -299,7 +299,7 @@ final class SessionChangePublisher {
   }
 
   /** Publishes the delayed deletions that are now due. */
-  void publishDueDeletes() {
+  void publishDueDeletions() {
     delayedDeletes.dueKeys(config.clock().steadyMillis()).forEach(this::publishDeletion);
   }
 
@@ -339,7 +339,7 @@ final class SessionChangePublisher {
     Mirrored mirrored = link.mirror().find(sessionInLocalPound.key());
     HttpSession lastReplicated = mirrored == null ? null : mirrored.lastVersionSubmittedToCluster();
     HttpSession newest =
-        lastReplicated != null && isMoreRecentThanLocalVersion(lastReplicated, sessionInLocalPound)
+        lastReplicated != null && doesReplicatedSessionSupersedeLocal(lastReplicated, sessionInLocalPound)
             ? keyScheme.toReplicatedSession(lastReplicated).orElse(sessionWithNewKey)
             : sessionWithNewKey;
     boolean done =
@@ -348,7 +348,7 @@ final class SessionChangePublisher {
         && offerToIngestQueue(new Mutation.Delete(sessionWithOldKey.key()));
   }
 
-  private static boolean isMoreRecentThanLocalVersion(
+  private static boolean doesReplicatedSessionSupersedeLocal(
       HttpSession lastReplicated, HttpSession local) {
     long ahead = lastReplicated.lastAccessMs() - local.lastAccessMs();
     return ahead > 0 || ahead == 0 && lastReplicated.backend() != local.backend();

@@ -38,8 +38,8 @@ public final class ShownPlace {
 
   /** Describes a service that exists in this host's Pound. */
   static Fields describeLocalService(
-      long listener, long service, @Nullable Long port, String name) {
-    return service(listener, service, port, name, /* here= */ true);
+      long listener, long service, @Nullable Long port, String serviceName) {
+    return service(listener, service, port, serviceName, /* here= */ true);
   }
 
   /** Describes a backend that exists in this host's Pound. */

@@ -101,14 +101,14 @@ public final class ProgramRun {
         .start();
   }
 
-  private End awaitExit(ChildProcess child, InputStream from)
+  private End awaitExit(ChildProcess child, InputStream programOutput)
       throws IOException, InterruptedException {
     long until = System.nanoTime() + timeout.toNanos();
     boolean producedOutput = false;
     while (!child.awaitExit(Duration.ofMillis(producedOutput ? 1 : POLL_MS))) {
       // Drain the program's output, and poll again sooner if there was any. A pipe holds only 64
       // KiB, so a verbose program would otherwise block.
-      producedOutput = output.readAvailableBytes(from);
+      producedOutput = output.readAvailableBytes(programOutput);
       if (System.nanoTime() - until >= 0) {
         kill(child);
         return buildResult(
@@ -118,7 +118,7 @@ public final class ProgramRun {
                 + " ms and was killed with its child processes");
       }
     }
-    boolean unused = output.readAvailableBytes(from);
+    boolean unused = output.readAvailableBytes(programOutput);
     int exit = child.process().exitValue();
     return exit == 0
         ? buildResult(Result.OK, "")
@@ -126,10 +126,10 @@ public final class ProgramRun {
   }
 
   /** Describes an exit code. Like a shell, the JVM reports death by signal N as code 128 + N. */
-  private static String describeExitCode(int exit) {
-    return exit > 128 && exit < 160
-        ? "the program was killed by signal " + (exit - 128)
-        : "the program exited with code " + exit;
+  private static String describeExitCode(int exitCode) {
+    return exitCode > 128 && exitCode < 160
+        ? "the program was killed by signal " + (exitCode - 128)
+        : "the program exited with code " + exitCode;
   }
 
   private End buildResult(Result result, String failureReason) {

@@ -53,7 +53,7 @@ final class CachedRecentRow {
    * Records that this row is the kernel's copy of the replicated {@code entry}. The row's timestamp
    * is the time at which the row was written, not the time of the client's last packet.
    */
-  void markRestoredWithWriteTimeAsTimestamp(RecentEntry entry) {
+  void markRestoredWithoutOriginalTimestamp(RecentEntry entry) {
     written = entry;
     writtenUntil = row.lastSeen();
     hasWriteTimestamp = true;
@@ -80,7 +80,7 @@ final class CachedRecentRow {
    * the row with the time of that write. Returns null if the row has the entry's original
    * timestamp, or if a client packet has since refreshed the row.
    */
-  @Nullable RecentEntry replicatedEntryIfTimestampIsRestoreTime(JiffiesWidth width) {
+  @Nullable RecentEntry entryRestoredWithoutOriginalTimestamp(JiffiesWidth width) {
     return hasWriteTimestamp && hasNoPacketsSinceRestore(width) ? written : null;
   }
 
@@ -138,7 +138,7 @@ final class CachedRecentRow {
       stamps[kept + i] = moment.toWallMs(currentKernelRow.stamp(own + i));
     }
     return new RecentEntry(
-        base.key(), currentKernelRow.ttl(), clampToAscendingAndKeepNewest(stamps));
+        base.key(), currentKernelRow.ttl(), makeAscendingAndDropOldestIfTooMany(stamps));
   }
 
   /**
@@ -153,15 +153,15 @@ final class CachedRecentRow {
     return new RecentEntry(
         new RecentKey(table, row.address().toBytes()),
         row.ttl(),
-        clampToAscendingAndKeepNewest(stamps));
+        makeAscendingAndDropOldestIfTooMany(stamps));
   }
 
-  private static long[] clampToAscendingAndKeepNewest(long[] stamps) {
-    for (int i = 1; i < stamps.length; i++) {
-      stamps[i] = Math.max(stamps[i], stamps[i - 1]);
+  private static long[] makeAscendingAndDropOldestIfTooMany(long[] timestamps) {
+    for (int i = 1; i < timestamps.length; i++) {
+      timestamps[i] = Math.max(timestamps[i], timestamps[i - 1]);
     }
-    return stamps.length <= RecentEntry.MAX_STAMPS
-        ? stamps
-        : Arrays.copyOfRange(stamps, stamps.length - RecentEntry.MAX_STAMPS, stamps.length);
+    return timestamps.length <= RecentEntry.MAX_STAMPS
+        ? timestamps
+        : Arrays.copyOfRange(timestamps, timestamps.length - RecentEntry.MAX_STAMPS, timestamps.length);
   }
 }

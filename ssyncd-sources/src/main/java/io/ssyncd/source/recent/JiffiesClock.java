@@ -225,10 +225,10 @@ public final class JiffiesClock {
       result.addReading(next);
       if (i < READINGS / 2) {
         beginOfFirstHalf =
-            Math.min(beginOfFirstHalf, result.estimateNanoTimeOfFirstCalibrationTick(next));
+            Math.min(beginOfFirstHalf, result.estimateCalibrationStartNanos(next));
       } else {
         beginOfSecondHalf =
-            Math.min(beginOfSecondHalf, result.estimateNanoTimeOfFirstCalibrationTick(next));
+            Math.min(beginOfSecondHalf, result.estimateCalibrationStartNanos(next));
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
         // A new tick started between the previous reading of the jiffies counter and this one. The
@@ -288,7 +288,7 @@ public final class JiffiesClock {
     void addReading(JiffiesReader.Reading reading) {
       observed = reading.jiffies();
       observedNanos = System.nanoTime();
-      long begin = estimateNanoTimeOfFirstCalibrationTick(reading);
+      long begin = estimateCalibrationStartNanos(reading);
       if (begin - baseNanos < 0) {
         baseNanos = begin;
       }
@@ -299,7 +299,7 @@ public final class JiffiesClock {
      * baseJiffies}) began. The estimate can be too late but never too early, because a reading is
      * always taken after its tick has begun.
      */
-    private long estimateNanoTimeOfFirstCalibrationTick(JiffiesReader.Reading reading) {
+    private long estimateCalibrationStartNanos(JiffiesReader.Reading reading) {
       return reading.sampledAtNanos() - width.since(reading.jiffies(), baseJiffies) * tick;
     }
 
@@ -312,7 +312,7 @@ public final class JiffiesClock {
         // reading also looks late if this thread is descheduled during the read.
         for (int i = 0; i < CONFIRM_READINGS; i++) {
           JiffiesReader.Reading reading = reader.read();
-          long late = estimateNanoTimeOfFirstCalibrationTick(reading) - baseNanos;
+          long late = estimateCalibrationStartNanos(reading) - baseNanos;
           addReading(reading);
           if (late <= tick + MAX_LAG_NANOS) {
             inTimeNanos = observedNanos;

@@ -90,7 +90,7 @@ public final class KernelTable {
    * @return the addresses of the cached rows that a scan had already found missing before the table
    *     was destroyed
    */
-  List<RecentAddress> clearCacheAndReturnAlreadyMissingAddresses() {
+  List<RecentAddress> clearCacheAndListPreviouslyDeletedAddresses() {
     List<RecentAddress> before = new ArrayList<>();
     for (CachedRecentRow known : rows.values()) {
       if (known.missedScans > 0) {
@@ -167,7 +167,7 @@ public final class KernelTable {
    */
   public void stamped(RecentRow row, RecentEntry entry) {
     CachedRecentRow known = new CachedRecentRow(row, null, 0);
-    known.markRestoredWithWriteTimeAsTimestamp(entry);
+    known.markRestoredWithoutOriginalTimestamp(entry);
     rows.put(row.address(), known);
   }
 
@@ -182,7 +182,7 @@ public final class KernelTable {
   public List<RecentEntry> stampedUntil(long untilMs, JiffiesWidth width) {
     List<RecentEntry> entries = new ArrayList<>();
     for (CachedRecentRow known : rows.values()) {
-      RecentEntry entry = known.replicatedEntryIfTimestampIsRestoreTime(width);
+      RecentEntry entry = known.entryRestoredWithoutOriginalTimestamp(width);
       if (entry != null && entry.lastSeenMs() <= untilMs) {
         entries.add(entry);
       }

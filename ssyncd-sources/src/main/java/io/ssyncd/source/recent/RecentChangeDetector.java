@@ -85,7 +85,7 @@ final class RecentChangeDetector {
       if (row.ttl() == 0 && replicatedRecord instanceof RecentEntry entry && !same) {
         // The row's IP TTL is 0, so the row was not created by a packet. An operator, or this
         // daemon before a restart, wrote it through /proc.
-        cacheRow(row).markRestoredWithWriteTimeAsTimestamp(entry);
+        cacheRow(row).markRestoredWithoutOriginalTimestamp(entry);
         continue;
       }
       RecentEntry entry = toEntry(known, row);
@@ -120,7 +120,7 @@ final class RecentChangeDetector {
             reporter.table().droppedAtMs(entry.key()).orElse(Long.MIN_VALUE),
             reporter.table().clearedOrPurgedAtMs(entry.key().scope()).orElse(Long.MIN_VALUE));
     return droppedMs != Long.MIN_VALUE
-        && entry.lastSeenMs() + readJiffiesClockOnce().tickMs() + 1 < droppedMs;
+        && entry.lastSeenMs() + getOrReadJiffiesClock().tickMs() + 1 < droppedMs;
   }
 
   private boolean reconcileMissingRowsAtFirstScan(List<CachedRecentRow> missingRows) {
@@ -215,8 +215,8 @@ final class RecentChangeDetector {
   private RecentEntry toEntry(@Nullable CachedRecentRow cachedRow, RecentRow row)
       throws IOException, InterruptedException {
     return cachedRow == null
-        ? CachedRecentRow.toWallClockEntry(table.name(), row, readJiffiesClockOnce())
-        : cachedRow.toEntry(table.name(), row, readJiffiesClockOnce());
+        ? CachedRecentRow.toWallClockEntry(table.name(), row, getOrReadJiffiesClock())
+        : cachedRow.toEntry(table.name(), row, getOrReadJiffiesClock());
   }
 
   private CachedRecentRow cacheRow(RecentRow row) {
@@ -237,10 +237,10 @@ final class RecentChangeDetector {
    */
   private boolean isNewer(RecentEntry local, RecentEntry replicated)
       throws IOException, InterruptedException {
-    return local.lastSeenMs() > replicated.lastSeenMs() + readJiffiesClockOnce().tickMs() + 1;
+    return local.lastSeenMs() > replicated.lastSeenMs() + getOrReadJiffiesClock().tickMs() + 1;
   }
 
-  private JiffiesMoment readJiffiesClockOnce() throws IOException, InterruptedException {
+  private JiffiesMoment getOrReadJiffiesClock() throws IOException, InterruptedException {
     JiffiesMoment known = moment;
     if (known == null) {
       known = clock.moment();

@@ -34,13 +34,13 @@ final class RecentEntryExpiry {
   }
 
   /** Deletes the expired entries of the given tables, at most once per second. */
-  void deleteExpiredIfDue(Set<String> names, long now) {
-    if (hasRun && now - lastRunNanos < SCAN_INTERVAL_NANOS) {
+  void deleteExpiredIfDue(Set<String> tableNames, long nowNanos) {
+    if (hasRun && nowNanos - lastRunNanos < SCAN_INTERVAL_NANOS) {
       return;
     }
     hasRun = true;
-    lastRunNanos = now;
-    for (String name : names) {
+    lastRunNanos = nowNanos;
+    for (String name : tableNames) {
       Optional<Duration> persistence = tables.policy(name).persistence();
       if (persistence.isPresent()) {
         deleteExpiredEntriesAbsentFromKernel(tables.table(name), persistence.get());

@@ -118,7 +118,7 @@ final class RecentPoller implements Runnable {
    * Returns the scan cost and interval of the table that is most expensive to scan. May be called
    * from any thread.
    */
-  PollSchedule.Pace scanStatsOfSlowestTable() {
+  PollSchedule.Pace scanTimingOfMostExpensiveTable() {
     return latestScanStats;
   }
 
@@ -134,7 +134,7 @@ final class RecentPoller implements Runnable {
         if (wake.tryAcquire(nanosUntilNextPoll(System.nanoTime()), TimeUnit.NANOSECONDS)) {
           wake.drainPermits();
         }
-        pollSafely();
+        pollAndHandleErrors();
       }
     } catch (InterruptedException e) {
       log.warn("The thread that scans the xt_recent tables was interrupted and exits.");
@@ -159,7 +159,7 @@ final class RecentPoller implements Runnable {
    * Runs one polling round and catches runtime exceptions, so that a bug does not stop the ingest
    * of all tables.
    */
-  private void pollSafely() throws InterruptedException {
+  private void pollAndHandleErrors() throws InterruptedException {
     try {
       if (resyncWanted) {
         resyncWanted = false;
@@ -354,7 +354,7 @@ final class RecentPoller implements Runnable {
    */
   private void onTableRecreated(KernelTable table) {
     int rows = table.knownRows();
-    List<RecentAddress> before = table.clearCacheAndReturnAlreadyMissingAddresses();
+    List<RecentAddress> before = table.clearCacheAndListPreviouslyDeletedAddresses();
     RecentChangeDetector.publishDeletionsThatPrecededTableDestruction(table, before, reporter);
     if (rows > before.size()) {
       String text =

@@ -158,7 +158,7 @@ public final class RecentSource implements SessionSource {
             newFlows.restartCount()));
     RecentPoller current = poller;
     PollSchedule.Pace pace =
-        current == null ? PollSchedule.Pace.NONE : current.scanStatsOfSlowestTable();
+        current == null ? PollSchedule.Pace.NONE : current.scanTimingOfMostExpensiveTable();
     all.add(
         Figure.counter(
             "recent_looks",

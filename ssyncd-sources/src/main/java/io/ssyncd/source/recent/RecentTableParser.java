@@ -24,12 +24,12 @@ public final class RecentTableParser {
   /** The maximum number of rows that are parsed per table. */
   public static final int MAX_ROWS = 4_000_000;
 
-  private static final byte[] SRC = ascii("src=");
-  private static final byte[] TTL = ascii(" ttl: ");
-  private static final byte[] LAST_SEEN = ascii(" last_seen: ");
-  private static final byte[] OLDEST = ascii(" oldest_pkt: ");
-  private static final byte[] SPACE = ascii(" ");
-  private static final byte[] COMMA = ascii(", ");
+  private static final byte[] SRC = toAsciiBytes("src=");
+  private static final byte[] TTL = toAsciiBytes(" ttl: ");
+  private static final byte[] LAST_SEEN = toAsciiBytes(" last_seen: ");
+  private static final byte[] OLDEST = toAsciiBytes(" oldest_pkt: ");
+  private static final byte[] SPACE = toAsciiBytes(" ");
+  private static final byte[] COMMA = toAsciiBytes(", ");
   private static final byte[] NONE = {};
 
   private final String table;
@@ -203,7 +203,7 @@ public final class RecentTableParser {
     return null;
   }
 
-  private static byte[] ascii(String text) {
+  private static byte[] toAsciiBytes(String text) {
     return text.getBytes(StandardCharsets.US_ASCII);
   }
 }

@@ -119,15 +119,15 @@ final class RecentTableTracker {
     return !held.isEmpty() && held.stream().allMatch(tables::isElsewhere);
   }
 
-  private void handleRemovedTables(List<String> names) {
+  private void handleRemovedTables(List<String> existingTableNames) {
     Set<String> gone = new TreeSet<>(present);
-    gone.removeAll(names);
+    gone.removeAll(existingTableNames);
     for (String name : gone) {
       KernelTable table = tables.table(name);
       table.lock().lock();
       try {
         int rows = table.knownRows();
-        List<RecentAddress> before = table.clearCacheAndReturnAlreadyMissingAddresses();
+        List<RecentAddress> before = table.clearCacheAndListPreviouslyDeletedAddresses();
         RecentChangeDetector.publishDeletionsThatPrecededTableDestruction(table, before, reporter);
         log.warn(
             "The xt_recent table {} has disappeared. Its {} entries stay in the replicated state.",

@@ -73,14 +73,14 @@ public final class RowView {
    * Appends a timestamp in the order in which the kernel printed it. Returns false if the row has
    * too many timestamps.
    */
-  boolean addTimestamp(long stamp) {
+  boolean addTimestamp(long timestamp) {
     if (count == MAX_STAMPS - 1) {
       return false;
     }
     if (count == ring.length) {
       ring = Arrays.copyOf(ring, Math.min(2 * count, MAX_STAMPS));
     }
-    ring[count++] = stamp;
+    ring[count++] = timestamp;
     return true;
   }
 

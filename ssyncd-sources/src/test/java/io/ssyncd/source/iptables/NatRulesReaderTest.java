@@ -11,7 +11,7 @@ class NatRulesReaderTest {
   @ParameterizedTest
   @ValueSource(strings = {"iptables-legacy", "iptables-nft"})
   void detectsNatRulesOnlyInReachableChains(String iptables) throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
     String[][] steps = {
       {"-N FARM", "false false"},
       {"-A FARM -p tcp -j DNAT --to-destination 10.1.0.11:8080", "false false"},

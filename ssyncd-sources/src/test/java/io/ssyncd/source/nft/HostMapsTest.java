@@ -15,7 +15,7 @@ import org.junit.jupiter.api.condition.EnabledIf;
  * Tests that the daemon falls back to the nft program if native calls are unavailable, and reports
  * a missing CAP_NET_ADMIN.
  */
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
 @Tag("long")
 class HostMapsTest {
   /** Runs in a child JVM and prints how that process can access nftables. */

@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Tests reading and writing each type of nftables map on a real kernel, and the writes that the
  * kernel rejects.
  */
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
 @Tag("long")
 class KernelMapsTest {
   private static final String CLIENTS = "inet shop clients";
@@ -228,7 +228,7 @@ class KernelMapsTest {
    */
   @ParameterizedTest
   @EnumSource
-  void writesTheRemainingLifetime(NftAccessMethod accessMethod) throws Exception {
+  void writeStoresExactValueAndExpiryOfElement(NftAccessMethod accessMethod) throws Exception {
     try (NftMaps maps = accessMethod.open(namespace)) {
       MapShape map = createClientsMap(maps, "flags timeout; timeout 10m; size 2;");
       long now = System.currentTimeMillis();
@@ -345,9 +345,9 @@ class KernelMapsTest {
           }
         }
         """);
-    namespace.sendPackets("127.0.0.1", 1);
+    namespace.sendUdpPacketsToSelf("127.0.0.1", 1);
     namespace.addLoopbackAddress("10.0.0.2");
-    namespace.sendPackets("10.0.0.2", 1);
+    namespace.sendUdpPacketsToSelf("10.0.0.2", 1);
     try (NftMaps maps = accessMethod.open(namespace)) {
       MapShape map = maps.find(CLIENTS).orElseThrow();
       Bytes limited = Bytes.of(new byte[] {127, 0, 0, 1});

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /** Tests that a listener is notified of new connections and of rule changes by other processes. */
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
 @Timeout(30)
 class NetfilterEventsTest {
   private static final Bytes LOCAL = Bytes.of(new byte[] {127, 0, 0, 1});
@@ -45,7 +45,7 @@ class NetfilterEventsTest {
       };
 
   @Test
-  void reportsFlowsAndRuleChangesButNotOwnWrites() throws Exception {
+  void reportsNewConnectionsAndRuleChangesButNotOwnMapWrites() throws Exception {
     try (NetworkNamespace namespace = NetworkNamespace.create();
         NftMaps maps = namespace.callInNamespace(HostMaps::open);
         NetfilterEvents unused = namespace.callInNamespace(() -> new NetfilterEvents(listener))) {
@@ -62,7 +62,7 @@ class NetfilterEventsTest {
           add chain inet shop in { type filter hook input priority 0; }
           add rule inet shop in ct state new
           """);
-      namespace.sendPackets("127.0.0.1", 1);
+      namespace.sendUdpPacketsToSelf("127.0.0.1", 1);
       Object next = events.take();
       while (!(next instanceof Flow)) {
         next = events.take();
@@ -72,11 +72,11 @@ class NetfilterEventsTest {
       Element element = new Element(LOCAL, LOCAL, 0, System.currentTimeMillis() + 60_000);
       assertThat(maps.write(clients, List.of(), List.of(element))).isEmpty();
 
-      namespace.sendPackets("127.0.0.1", 1);
+      namespace.sendUdpPacketsToSelf("127.0.0.1", 1);
       Flow flow = (Flow) events.take();
       assertThat(flow).isEqualTo(new Flow(LOCAL, LOCAL, 17, flow.sourcePort(), 9));
       assertThat(flow.sourcePort()).isPositive();
-      namespace.sendPackets("::1", 1);
+      namespace.sendUdpPacketsToSelf("::1", 1);
       assertThat(((Flow) events.take()).source()).isEqualTo(LOCAL6);
     }
   }

@@ -37,7 +37,7 @@ class NftElementCacheTest {
         (key, value) -> {
           int index = table.find(key);
           assertThat(table.key(index)).isEqualTo(key);
-          assertThat(table.hasData(index, number(value))).as("seed %d", seed).isTrue();
+          assertThat(table.valueEquals(index, number(value))).as("seed %d", seed).isTrue();
           assertThat(table.expiryMs(index)).isEqualTo(value.longValue());
         });
   }

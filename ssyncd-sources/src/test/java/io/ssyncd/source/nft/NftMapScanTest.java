@@ -32,7 +32,7 @@ class NftMapScanTest {
     putWithRemainingTime(OLD, LIFE / 2);
     putWithRemainingTime(GONE, LIFE / 2);
     putWithRemainingTime(FRESH, LIFE);
-    assertThat(new NftMapScan(map, 0, () -> false).scanAll(kernel)).isTrue();
+    assertThat(new NftMapScan(map, 0, () -> false).scanWholeMap(kernel)).isTrue();
     intake.clearOfferedMutations();
   }
 
@@ -53,11 +53,11 @@ class NftMapScanTest {
 
     assertThat(new NftMapScan(map, 0, () -> false).lookUpElementsThatExpireSoon(kernel)).isTrue();
     assertThat(intake.offeredMutations()).hasSize(2);
-    assertThat(map.isElementKnown(OLD)).isTrue();
+    assertThat(map.wasElementSeenInLastScan(OLD)).isTrue();
     assertThat(map.keysNotSeenInThisScan(9, Long.MAX_VALUE)).containsExactly(FRESH);
     assertThat(intake.table().count(Kind.NFT)).isEqualTo(2);
 
-    assertThat(new NftMapScan(map, 0, () -> false).scanAll(kernel)).isTrue();
+    assertThat(new NftMapScan(map, 0, () -> false).scanWholeMap(kernel)).isTrue();
     assertThat(intake.table().count(Kind.NFT)).isEqualTo(1);
   }
 

@@ -130,7 +130,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void settingTheClockBackReportsNoChange() {
+  void backwardClockStepIsNotMistakenForElementChange() {
     poll(ONE, LIFE);
     long endMs = replicatedEntry().endMs();
 
@@ -166,7 +166,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void staleLocalElementDoesNotRestoreADeletedRecord() {
+  void firstPollsDoNotReplicateElementThatClusterDeleted() {
     // Use the real time, because the replicated state timestamps deletions with the system clock.
     steadyMs = System.currentTimeMillis();
     replicate(ONE, LIFE - 10_000);
@@ -302,9 +302,9 @@ class NftMapTrackerTest {
     assertThat(map.removeElementsNotSeenInThisScan(map.keysNotSeenInThisScan(10, Long.MAX_VALUE)))
         .isTrue();
     assertThat(intake.table().get(key())).isNull();
-    assertThat(map.isElementKnown(CLIENT)).as("while the deletion is not confirmed").isTrue();
+    assertThat(map.wasElementSeenInLastScan(CLIENT)).as("while the deletion is not confirmed").isTrue();
     reporter.confirm();
-    assertThat(map.isElementKnown(CLIENT)).isFalse();
+    assertThat(map.wasElementSeenInLastScan(CLIENT)).isFalse();
   }
 
   @Test

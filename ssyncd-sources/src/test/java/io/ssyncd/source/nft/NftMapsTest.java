@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /** Tests writing, listing, looking up and deleting a map element on a real kernel. */
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
 class NftMapsTest {
   @Test
   void anElementIsWrittenFoundAndDeleted() throws Exception {

@@ -37,7 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the nftables source against real kernel maps. */
 @Tag("long")
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
 class NftSourceKernelTest {
   private static final String MAP = "inet shop clients";
   private static final Bytes MARK = Bytes.of((byte) 0, (byte) 2, (byte) 0, (byte) 0);
@@ -163,11 +163,11 @@ class NftSourceKernelTest {
                   delete(secondSocket, shape, leaving);
                 }
               });
-      assertThat(new NftMapScan(map, 0, () -> false).scanAll(shrinking)).isTrue();
+      assertThat(new NftMapScan(map, 0, () -> false).scanWholeMap(shrinking)).isTrue();
     }
     assertThat(listed.containsAll(staying)).as("the listing was complete").isFalse();
     // A second scan detects the elements that were deleted after the first scan had listed them.
-    assertThat(new NftMapScan(map, 0, () -> false).scanAll(maps)).isTrue();
+    assertThat(new NftMapScan(map, 0, () -> false).scanWholeMap(maps)).isTrue();
 
     Set<Bytes> deleted =
         intake.offeredMutations().stream()
@@ -256,11 +256,11 @@ class NftSourceKernelTest {
     await()
         .until(
             () -> {
-              namespace.sendPackets("10.0.0.1", 1);
+              namespace.sendUdpPacketsToSelf("10.0.0.1", 1);
               return replicatedCount() == 1;
             });
     double pollsBefore = pollCount();
-    namespace.sendPackets("10.0.0.2", 1);
+    namespace.sendUdpPacketsToSelf("10.0.0.2", 1);
     await().until(() -> replicatedCount() == 2);
     assertThat(pollCount()).isEqualTo(pollsBefore);
   }
@@ -269,9 +269,9 @@ class NftSourceKernelTest {
   void idleClientIsReplicatedWithItsExactExpiry() throws Exception {
     namespace.addLoopbackAddress("10.0.0.1");
     start();
-    namespace.sendPackets("10.0.0.1", 1);
+    namespace.sendUdpPacketsToSelf("10.0.0.1", 1);
     await().until(() -> replicatedCount() == 1);
-    namespace.sendPackets("10.0.0.1", 1);
+    namespace.sendUdpPacketsToSelf("10.0.0.1", 1);
 
     await()
         .untilAsserted(

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 class TableRulesTest {
   @Test
   void netlinkAndTheNftProgramFindTheSameActiveRules() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
     try (NetworkNamespace host = NetworkNamespace.create();
         NftMaps netlink = host.callInNamespace(NetlinkMaps::new);
         NftMaps program = new NftProgramMaps(List.of("ip", "netns", "exec", host.name()))) {

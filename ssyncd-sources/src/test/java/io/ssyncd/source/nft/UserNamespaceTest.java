@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /** Root in an unprivileged container may use nftables, but may not force socket buffer sizes. */
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
 @Tag("long")
 class UserNamespaceTest {
   private static final int NFNLGRP_NFTABLES = 7;

@@ -136,7 +136,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void farmClearFromTheLegacyMasterDeletesNoSessions() throws Exception {
+  void keepsSessionsWhenLegacyMasterClearsTheirFarm() throws Exception {
     for (int i = 0; i < 10; i++) {
       receiveSession(0, "k" + i, T0);
     }
@@ -206,7 +206,7 @@ class LegacyFrameImporterTest {
     importer.onConnected();
     receiveSession(0, "a", T0);
     assertThat(importer.importedKeys().countsByScope()).containsEntry(Scope.farm("f1"), 2);
-    assertThat(importer.importedKeys().countKeysNotResentSinceConnection(2)).isEqualTo(1);
+    assertThat(importer.importedKeys().countKeysLastReceivedBefore(2)).isEqualTo(1);
     assertThat(http().added()).isEqualTo(2);
     assertThat(http().unchanged()).isEqualTo(1);
   }

@@ -21,8 +21,8 @@ class PairDecoderFuzz {
     return Stream.of(
         ProtocolCaptures.readCapture("50"),
         ProtocolCaptures.readCapture("51"),
-        LegacyMasterSimulator.recentFrame(1, "T1", "10.0.0.1", 64, 2, 5, 6, 4),
-        LegacyMasterSimulator.recentFrame(2, "T1", "10.0.0.1", 0, 0));
+        LegacyMasterSimulator.encodeXtRecentFrame(1, "T1", "10.0.0.1", 64, 2, 5, 6, 4),
+        LegacyMasterSimulator.encodeXtRecentFrame(2, "T1", "10.0.0.1", 0, 0));
   }
 
   @MethodSource("captures")

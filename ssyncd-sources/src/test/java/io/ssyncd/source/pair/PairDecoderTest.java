@@ -75,8 +75,8 @@ class PairDecoderTest {
         new RecentKey("_f_0x200_sessions", Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 9));
     byte[] stream =
         joined(
-            LegacyMasterSimulator.recentFrame(1, key.table(), "10.0.0.9", 63, 1, 7, 5, 6),
-            LegacyMasterSimulator.recentFrame(2, key.table(), "10.0.0.9", 0, 0));
+            LegacyMasterSimulator.encodeXtRecentFrame(1, key.table(), "10.0.0.9", 63, 1, 7, 5, 6),
+            LegacyMasterSimulator.encodeXtRecentFrame(2, key.table(), "10.0.0.9", 0, 0));
     assertThat(PairFrames.decodeByteByByte(stream).frames())
         .containsExactly(new PairFrame.Entry(key, 63, 1, 7, 5, 6), new PairFrame.EntryGone(key));
   }
@@ -86,7 +86,7 @@ class PairDecoderTest {
     byte[] good = LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "k", "10.0.0.1", 1);
     byte[] cut = LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "k", "10.0.0.1", 1);
     cut[21] = (byte) 200; // byte 21 is the key's length
-    byte[] family = LegacyMasterSimulator.recentFrame(1, "T", "1.2.3.4", 1, 1, 1);
+    byte[] family = LegacyMasterSimulator.encodeXtRecentFrame(1, "T", "1.2.3.4", 1, 1, 1);
     family[6] = 2;
     byte[] stream =
         joined(
@@ -97,7 +97,7 @@ class PairDecoderTest {
             LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "k\0k", "10.0.0.1", 1),
             LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "k", "10.0.0.1", 1L << 33),
             cut,
-            LegacyMasterSimulator.recentFrame(1, "T", "1.2.3.4", 1, 1),
+            LegacyMasterSimulator.encodeXtRecentFrame(1, "T", "1.2.3.4", 1, 1),
             family,
             good);
     PairFrames.Decoded decoded = PairFrames.decodeByteByByte(stream);

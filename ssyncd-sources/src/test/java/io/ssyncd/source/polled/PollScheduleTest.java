@@ -44,7 +44,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void requestedEarlyPollDoesNotWaitForOtherTables() {
+  void requestingAnEarlyPollShortensTheWait() {
     recordUnchangedPolls("A", 100_000);
     schedule.hint(5 * MS);
     assertThat(schedule.idle(Set.of("A"), 5 * MS, 1000 * MS)).isEqualTo(10 * MS);
@@ -105,7 +105,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void earlyPollRequestSkipsExpensiveTables() {
+  void doesNotPollTableEarlyIfItIsSlowToRead() {
     recordUnchangedPolls("small", 20_000);
     recordUnchangedPolls("large", 300 * MS);
     long large = schedule.due("large", 0);
@@ -119,7 +119,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void earlyPollRequestLongAfterTheLastPollIsServedImmediately() {
+  void pollsImmediatelyOnRequestIfLastPollWasLongAgo() {
     recordUnchangedPolls("T", 20_000);
     schedule.hint(70 * MS);
     assertThat(schedule.due("T", 70 * MS)).isEqualTo(70 * MS);
@@ -130,7 +130,7 @@ class PollScheduleTest {
    * regular poll, and so was useless.
    */
   @Test
-  void earlyPollRequestIsServedImmediatelyEvenWithManyTables() {
+  void pollsImmediatelyOnRequestEvenWithManyTables() {
     for (int i = 0; i < 100; i++) {
       recordUnchangedPolls("T" + i, 100_000);
     }

@@ -103,12 +103,12 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void concludesThatPoundSendsNoEventsIfDumpLacksEvenTheTestSession() throws IOException {
+  void concludesThatPoundSendsNoEventsIfDumpOmitsDummySession() throws IOException {
     assertThat(runDumpToCompletion().liveness()).isEqualTo(Dump.Liveness.DEAF);
   }
 
   @Test
-  void testSessionOfEarlierDumpDoesNotProveThatPoundIsAlive() throws IOException {
+  void dummySessionOfEarlierDumpDoesNotProveThatPoundIsAlive() throws IOException {
     dump.onCanarySessionReported(OLDER);
     Dump done = runDumpToCompletion();
     assertThat(done.liveness()).isEqualTo(Dump.Liveness.UNPROVEN);

@@ -31,7 +31,7 @@ class FarmConfigAgainstSimulatorTest {
   @TempDir Path dir;
 
   @Test
-  void parsersAgreeOnARealisticConfiguration() throws Exception {
+  void parsesRealisticConfigurationLikeThePoundSimulator() throws Exception {
     Path file = FarmConfigTest.resource("shop.cfg");
 
     assertAgreement(FarmConfig.read(file), PoundCfgReader.read(file));

@@ -168,7 +168,7 @@ class FrameDecoderTest {
   }
 
   @Test
-  void corruptStreamsDecodeIndependentlyOfFragmentation() {
+  void corruptStreamGivesTheSameResultWhetherSplitOrNot() {
     Random random = Seed.random();
     List<byte[]> captures = captures().map(ProtocolCaptures::readCapture).toList();
     for (int round = 0; round < 20_000; round++) {

@@ -21,7 +21,7 @@ class PeerProcessTest {
   }
 
   @Test
-  void estimatesThatProcessReadItsConfigFileAtStartup() {
+  void estimatedConfigReadTimeIsCloseToProcessStartTime() {
     ProcessHandle self = ProcessHandle.current();
     Instant start = self.info().startInstant().orElseThrow();
     long configured =

@@ -228,7 +228,7 @@ class PoundFarmTest {
   }
 
   @Test
-  void usesTheFirstEnabledOfDuplicateBackends() throws Exception {
+  void mapsSessionToTheEnabledBackendIfTwoShareAnAddress() throws Exception {
     HttpSession session = farm(on80(WEB)).labelled(sessionAt(0, 0, 1)).orElseThrow();
     String twice =
         service("Service \"web\"", "URL \"^/\"", B1)
@@ -284,7 +284,7 @@ class PoundFarmTest {
   }
 
   @Test
-  void sessionLocationsAreShownByNameAddressAndPort() throws Exception {
+  void describesServiceAndBackendOfASessionFromPoundConfig() throws Exception {
     PoundFarm farm = farm(on80(API, WEB));
     HttpSession session = farm.labelled(sessionAt(0, 1, 1)).orElseThrow();
     assertThat(farm.shown(session))

@@ -11,7 +11,7 @@ class PoundRestartDetectorTest {
   private final PoundRestartDetector binding = new PoundRestartDetector();
 
   @Test
-  void reportsRestartUnlessSameProcessReceivedTheRestoredSessions() {
+  void reportsRestartIfPoundProcessChangesAfterSessionsWereRestored() {
     binding.rememberExpectedPoundProcess(FIRST, FIRST);
     assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isTrue();
     assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isFalse();

@@ -76,7 +76,7 @@ class PoundctlTest {
    * bytes are unchanged.
    */
   @Test
-  void randomKeysSurviveParsing() throws IOException {
+  void parsesRandomSessionKeysUnchanged() throws IOException {
     Random random = Seed.random();
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     List<String> expected = new ArrayList<>();
@@ -110,7 +110,7 @@ class PoundctlTest {
   }
 
   @Test
-  void rejectsInvalidOutputWithoutQuotingIt() {
+  void rejectsInvalidOutputWithoutLeakingSessionKeys() {
     for (String output :
         List.of(
             "",
@@ -181,7 +181,7 @@ class PoundctlTest {
    * the pipe after invalid output.
    */
   @Test
-  void invalidOutputIsReportedInsteadOfTheExitCode() throws Exception {
+  void errorMessageBlamesInvalidOutputRatherThanExitCode() throws Exception {
     Poundctl endless = tool("yes '<session '", Duration.ofSeconds(20));
     assertThatThrownBy(() -> endless.list(this::recordSession))
         .isInstanceOf(IOException.class)

@@ -40,7 +40,7 @@ class SentSessionsTest {
   }
 
   @Test
-  void keepsSessionThatIsSentAgainWhileBeingRemoved() {
+  void removeIfKeepsASessionThatIsUpdatedConcurrently() {
     sent.add(List.of(session(1, 1_000)));
 
     sent.removeIf(

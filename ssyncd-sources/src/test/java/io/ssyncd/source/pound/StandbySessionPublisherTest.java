@@ -48,7 +48,7 @@ class StandbySessionPublisherTest {
   @ValueSource(longs = {-3_600_000, 0, 3_600_000})
   void publishesOnlySessionsUsedSinceBecomingStandbyDespiteClockSkew(long errorMs) {
     HostClock clock = new HostClock(() -> NOW_MS + errorMs, () -> 0);
-    clock.setPeerClocks(List.of(NOW_MS, NOW_MS));
+    clock.setPeerClockOffsets(List.of(NOW_MS, NOW_MS));
     PoundLinkConfig config = PoundLinkConfig.of("f1").withClock(clock);
     try (PoundLink link =
         new PoundLink(config, new FarmFile("f1", Optional.empty()), Runnable::run)) {

@@ -82,7 +82,7 @@ class ConntrackEventsTest {
   }
 
   @Test
-  void exitedProcessIsRestartedAndItsOutputIsInTheWarning() throws Exception {
+  void restartsFailedConntrackAndQuotesItsOutputInAWarning() throws Exception {
     start("echo 'Operation not permitted'\nexit 1");
 
     await().until(() -> events.restartCount() >= 2);
@@ -169,7 +169,7 @@ class ConntrackEventsTest {
   /** Without conntrack events, polling would find the new client only after 15 s. */
   @Test
   void newClientIsReportedBeforeTheNextScheduledPoll() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
     TableIntake intake = new TableIntake();
     try (ClientNetwork network = ClientNetwork.of(2)) {
       network.balancer().createRecentTable("T", false);
@@ -204,7 +204,7 @@ class ConntrackEventsTest {
   @Tag("long")
   @Test
   void warnsIfNewClientsProduceNoConntrackEvents() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
     try (NetworkNamespace balancer = NetworkNamespace.create()) {
       balancer.createRecentTable("T", false);
       Path tool = dir.resolve("of-the-balancer");
@@ -226,7 +226,7 @@ class ConntrackEventsTest {
                 () -> {
                   String next = "10.9.0." + ++client[0];
                   balancer.addLoopbackAddress(next);
-                  balancer.sendPackets(next, 1);
+                  balancer.sendUdpPacketsToSelf(next, 1);
                   return source.status().warnings().stream()
                       .anyMatch(warning -> warning.code().equals("conntrack-silent"));
                 });

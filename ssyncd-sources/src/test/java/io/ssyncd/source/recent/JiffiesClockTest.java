@@ -71,7 +71,7 @@ class JiffiesClockTest {
   }
 
   @Test
-  void jiffiesOf64BitsCanBeNegative() {
+  void convertsNegative64BitJiffiesInBothDirections() {
     JiffiesMoment moment = moment(JiffiesWidth.BITS_64, 1000, 200);
 
     assertThat(moment.toJiffies(WALL - 1000)).isCloseTo(-800L, within(1L));
@@ -168,7 +168,7 @@ class JiffiesClockTest {
    * timestamps 15 ms too recent.
    */
   @Test
-  void timestampsJiffiesSampleAtFirstReadOfProcTimerList() throws Exception {
+  void jiffiesSampleUsesTimeOfFirstReadFromProcTimerList() throws Exception {
     AtomicLong secondReadNanos = new AtomicLong();
     ByteBuffer text =
         ByteBuffer.wrap(

@@ -32,7 +32,7 @@ class MissingRowsTest extends RecentSourceFixture {
    */
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 9})
-  void removingAllRowsDeletesTheirRecords(int rows) {
+  void emptyingAKernelTableDeletesItsReplicatedEntries(int rows) {
     startWith(
         IntStream.range(0, rows)
             .mapToObj(i -> ParsedRecentRows.formatRow(ParsedRecentRows.v4(10, 1, 0, i), 0, then))
@@ -62,7 +62,7 @@ class MissingRowsTest extends RecentSourceFixture {
 
   /** The source is stopped and restarted within one term when the leader rewrites another table. */
   @Test
-  void replicatesDeletionDuringPollingPauseUnlessLeadershipWasLost() {
+  void deletionWhilePollingIsStoppedReplicatesOnlyInTheSameTerm() {
     startWith(ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));
     boolean[] leaderTerm = {true};
     KernelTable table = tables.table("T");
@@ -81,7 +81,7 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
-  void staleLocalRowDoesNotRestoreADeletedRecord() {
+  void staleKernelRowDoesNotRecreateEntryDeletedByTheCluster() {
     intake.apply(new Mutation.Put(new RecentEntry(key(A), 0, System.currentTimeMillis())));
     intake.apply(new Mutation.Delete(key(A)));
     files.set("T", ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));
@@ -123,7 +123,7 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
-  void tableRecreatedAndRefilledBetweenPollsDeletesNothing() {
+  void keepsReplicatedEntriesIfKernelTableIsRecreatedBetweenPolls() {
     startWith(
         ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then, then + 1));
     files.recreate(

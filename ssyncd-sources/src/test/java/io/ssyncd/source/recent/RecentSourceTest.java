@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 class RecentSourceTest extends RecentSourceFixture {
   @Test
-  void rowsOfBothFamiliesAreReported() {
+  void replicatesIpv4AndIpv6Rows() {
     startWith(
         ParsedRecentRows.formatRow(A, 64, then, then + 250),
         ParsedRecentRows.formatRow(SIX, 63, then));
@@ -136,7 +136,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void malformedRowIsCountedAndPreventsDeletions() {
+  void malformedRowIsCountedAndNotMistakenForADeletion() {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     files.set("T", ParsedRecentRows.formatRow(A, 64, then), "src=10.0.0.2 ttl: 64 last_s");
     await().until(() -> source.status().malformed() > 3);
@@ -177,7 +177,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void rowsWrittenByThisNodeAreNotReported() {
+  void ignoresKernelRowsThatTheDaemonItselfWrote() {
     long now = System.currentTimeMillis();
     RecentEntry entry = new RecentEntry(key(A), 64, now - 5000, now - 4000);
     intake.apply(new Mutation.Put(entry));
@@ -245,7 +245,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void timestampsAreTruncatedToTheRecordLimit() {
+  void dropsTimestampsAboveThePerEntryLimitAndWarns() {
     long[] stamps = LongStream.range(then, then + 5000).toArray();
     startWith(ParsedRecentRows.formatRow(A, 64, stamps));
 

@@ -90,7 +90,7 @@ final class Balancer implements AutoCloseable {
   }
 
   /** Returns this balancer's equivalent of /run/ssyncd, which holds keepalived's track file. */
-  TmpfsDisk runDirectory() {
+  TmpfsDisk runDirectoryTmpfs() {
     return runDirectory;
   }
 
@@ -143,7 +143,7 @@ final class Balancer implements AutoCloseable {
 
   /** Starts Pound unless it is running. */
   void startPound() throws IOException, InterruptedException {
-    if (pound.worker().isEmpty()) {
+    if (pound.workerProcess().isEmpty()) {
       pound.restart();
     }
   }

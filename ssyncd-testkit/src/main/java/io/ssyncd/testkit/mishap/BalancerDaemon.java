@@ -88,7 +88,7 @@ final class BalancerDaemon {
     return directory.resolve("ssyncd.conf");
   }
 
-  Path socket() {
+  Path controlSocket() {
     return directory.resolve("run/ssyncd.sock");
   }
 
@@ -162,7 +162,7 @@ final class BalancerDaemon {
       request.put("to", argument);
     }
     try {
-      ControlCall.Reply reply = ControlCall.send(socket(), request);
+      ControlCall.Reply reply = ControlCall.send(controlSocket(), request);
       return reply.exitCode() == 0
           ? Optional.empty()
           : Optional.of(

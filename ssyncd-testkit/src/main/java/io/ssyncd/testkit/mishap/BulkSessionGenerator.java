@@ -66,13 +66,13 @@ final class BulkSessionGenerator {
   }
 
   private @Nullable Void sendRequests() throws InterruptedException {
-    while (shouldContinue()) {
+    while (isWithinRequestAndTimeLimits()) {
       try (Socket socket = new Socket()) {
         socket.setSoTimeout(TIMEOUT_MILLIS);
         socket.connect(
             new InetSocketAddress(MishapFarms.VIP, FarmKind.HTTP.port()), TIMEOUT_MILLIS);
         BufferedReader in = HttpMessages.createReader(socket);
-        while (shouldContinue()) {
+        while (isWithinRequestAndTimeLimits()) {
           long due = startNanos + started.getAndIncrement() * 1_000_000_000L / perSecond;
           TimeUnit.NANOSECONDS.sleep(due - System.nanoTime());
           String cookie = "bulk" + KEYS.incrementAndGet();
@@ -90,7 +90,7 @@ final class BulkSessionGenerator {
     return null;
   }
 
-  private boolean shouldContinue() {
+  private boolean isWithinRequestAndTimeLimits() {
     return started.get() < count && Wait.elapsedSince(startNanos).compareTo(limit) < 0;
   }
 }

@@ -54,7 +54,7 @@ final class HttpMessages {
    * @throws IOException if the status is not 200
    */
   static String readBody(BufferedReader in) throws IOException {
-    String status = readHead(in).get(0);
+    String status = readStartLineAndHeaders(in).get(0);
     if (!status.contains(" 200 ")) {
       throw new IOException(status);
     }
@@ -62,7 +62,7 @@ final class HttpMessages {
   }
 
   /** Reads the start line and the headers. */
-  static List<String> readHead(BufferedReader in) throws IOException {
+  static List<String> readStartLineAndHeaders(BufferedReader in) throws IOException {
     List<String> head = new ArrayList<>(List.of(readLine(in)));
     for (String line = readLine(in); !line.isEmpty(); line = readLine(in)) {
       head.add(line);
@@ -70,8 +70,8 @@ final class HttpMessages {
     return head;
   }
 
-  static Optional<String> header(List<String> head, String name) {
-    return head.stream()
+  static Optional<String> findHeaderValue(List<String> headerLines, String name) {
+    return headerLines.stream()
         .filter(line -> line.startsWith(name + ": "))
         .map(line -> line.substring(name.length() + 2))
         .findFirst();

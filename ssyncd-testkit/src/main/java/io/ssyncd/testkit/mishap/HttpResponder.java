@@ -63,11 +63,11 @@ final class HttpResponder implements Closeable {
       BufferedReader in = HttpMessages.createReader(connection);
       boolean keepAlive = true;
       while (keepAlive) {
-        List<String> head = HttpMessages.readHead(in);
+        List<String> head = HttpMessages.readStartLineAndHeaders(in);
         String[] request = head.get(0).split(" ", -1);
         keepAlive = request[2].equals("HTTP/1.1");
         String cookie =
-            HttpMessages.header(head, "Cookie")
+            HttpMessages.findHeaderValue(head, "Cookie")
                 .map(pair -> pair.substring(pair.indexOf('=') + 1))
                 .orElse(null);
         Optional<String> body = handler.respond(request[1], cookie, connection.getLocalAddress());

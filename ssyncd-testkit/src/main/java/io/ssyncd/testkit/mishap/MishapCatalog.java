@@ -56,13 +56,13 @@ final class MishapCatalog {
             "nft-ruleset-flushed", target -> target.runShell("nft flush ruleset"), loadNft),
         // "nft flush table" deletes the table's rules but keeps its maps.
         persistentFault(
-            "nft-rules-deleted", target -> flushNft(target, "table inet shop"), loadNft),
-        selfHealingFault("nft-map-flushed", target -> flushNft(target, "map inet shop clients4")),
+            "nft-rules-deleted", target -> flushNftObjectIfFarmTableExists(target, "table inet shop"), loadNft),
+        selfHealingFault("nft-map-flushed", target -> flushNftObjectIfFarmTableExists(target, "map inet shop clients4")),
         persistentFault(
-            "nft-backends-flushed", target -> flushNft(target, "set inet shop backends"), loadNft),
+            "nft-backends-flushed", target -> flushNftObjectIfFarmTableExists(target, "set inet shop backends"), loadNft),
         persistentFault(
             "nft-masquerade-deleted",
-            target -> flushNft(target, "chain inet shop answers"),
+            target -> flushNftObjectIfFarmTableExists(target, "chain inet shop answers"),
             loadNft),
         selfHealingFault("nft-rules-reloaded", loadNft),
         selfHealingFault(
@@ -99,7 +99,7 @@ final class MishapCatalog {
             target -> target.balancer().setIpForwarding(true)));
   }
 
-  private static void flushNft(Mishap.Target target, String nftObject)
+  private static void flushNftObjectIfFarmTableExists(Mishap.Target target, String nftObject)
       throws IOException, InterruptedException {
     target.runShell("if nft list tables | grep -q shop; then nft flush " + nftObject + "; fi");
   }
@@ -116,10 +116,10 @@ final class MishapCatalog {
             target -> target.balancer().startPound()),
         persistentFault(
             "pound-hung",
-            target -> target.pound().worker().ifPresent(Signals::suspend),
-            target -> target.pound().worker().ifPresent(Signals::resume)),
+            target -> target.pound().workerProcess().ifPresent(Signals::suspend),
+            target -> target.pound().workerProcess().ifPresent(Signals::resume)),
         selfHealingFault("pound-restarted", target -> target.pound().restart()),
-        selfHealingFault("pound-worker-killed", MishapCatalog::killWorker),
+        selfHealingFault("pound-worker-killed", MishapCatalog::killPoundWorkerIfRunning),
         persistentFault(
             "pound-deaf",
             target -> stopPoundFromSendingSessionEvents(target, true),
@@ -140,8 +140,8 @@ final class MishapCatalog {
             restoreConfig));
   }
 
-  private static void killWorker(Mishap.Target target) throws IOException, InterruptedException {
-    if (target.pound().worker().isPresent()) {
+  private static void killPoundWorkerIfRunning(Mishap.Target target) throws IOException, InterruptedException {
+    if (target.pound().workerProcess().isPresent()) {
       target.pound().killWorker();
     }
   }
@@ -161,14 +161,14 @@ final class MishapCatalog {
    */
   private static void stopPoundFromSendingSessionEvents(
       Mishap.Target target, boolean requestDumpWithoutReading) throws IOException {
-    if (target.pound().worker().isEmpty()) {
+    if (target.pound().workerProcess().isEmpty()) {
       return;
     }
     try (SocketChannel channel =
         SocketChannel.open(UnixDomainSocketAddress.of(target.balancer().poundSocket()))) {
       if (requestDumpWithoutReading) {
         channel.shutdownInput();
-        channel.write(ByteBuffer.wrap(SyncFrame.syncRequest(MishapFarms.NAME)));
+        channel.write(ByteBuffer.wrap(SyncFrame.encodeDumpRequest(MishapFarms.NAME)));
       }
     }
   }
@@ -281,12 +281,12 @@ final class MishapCatalog {
     return List.of(
         persistentFault(
             "track-directory-full",
-            target -> target.balancer().runDirectory().fill(),
-            target -> target.balancer().runDirectory().restoreFreeSpace()),
+            target -> target.balancer().runDirectoryTmpfs().fill(),
+            target -> target.balancer().runDirectoryTmpfs().restoreFreeSpace()),
         selfHealingFault(
             "track-file-deleted",
             target ->
-                Files.deleteIfExists(target.balancer().runDirectory().path().resolve("ready"))),
+                Files.deleteIfExists(target.balancer().runDirectoryTmpfs().path().resolve("ready"))),
         persistentFault(
             "data-disk-full",
             target -> target.balancer().dataDisk().fill(),
@@ -315,11 +315,11 @@ final class MishapCatalog {
             }),
         persistentFault(
             "maintenance-left-on",
-            target -> target.runCommand("maintenance", "on"),
+            target -> target.runControlCommand("maintenance", "on"),
             MishapCatalog::endMaintenance),
-        selfHealingFault("switch-master", target -> target.runCommand("switch", "master")),
-        selfHealingFault("switch-backup", target -> target.runCommand("switch", "backup")),
-        selfHealingFault("config-reloaded", target -> target.runCommand("reload", "")));
+        selfHealingFault("switch-master", target -> target.runControlCommand("switch", "master")),
+        selfHealingFault("switch-backup", target -> target.runControlCommand("switch", "backup")),
+        selfHealingFault("config-reloaded", target -> target.runControlCommand("reload", "")));
   }
 
   /**
@@ -331,7 +331,7 @@ final class MishapCatalog {
     target.daemon().start();
     if (!Wait.until(
         Duration.ofSeconds(60), () -> target.daemon().runCommand("maintenance", "off").isEmpty())) {
-      target.runCommand("maintenance", "off");
+      target.runControlCommand("maintenance", "off");
     }
   }
 }

@@ -90,7 +90,7 @@ public final class MishapDrill {
       try {
         plan.run(rounds);
       } finally {
-        passed = rounds.printSummaryAndReturnWhetherAllPassed();
+        passed = rounds.printSummaryAndCheckAllPassed();
       }
     }
     if (passed) {
@@ -100,7 +100,7 @@ public final class MishapDrill {
   }
 
   private static Optional<String> findMissingPrerequisite(boolean realPound) {
-    if (!NetworkNamespace.isPermitted()) {
+    if (!NetworkNamespace.isRunningAsRoot()) {
       return Optional.of("Network namespaces need root.");
     }
     return PROGRAMS.stream()
@@ -110,8 +110,8 @@ public final class MishapDrill {
         .or(() -> realPound ? RealPound.unavailableReason() : Optional.empty());
   }
 
-  private static void createCertificates(MishapTestbed.TestbedSettings setup) {
-    List<String> command = new ArrayList<>(List.of(setup.distribution().ssyncd().toString()));
+  private static void createCertificates(MishapTestbed.TestbedSettings settings) {
+    List<String> command = new ArrayList<>(List.of(settings.distribution().ssyncdPath().toString()));
     command.addAll(
         List.of(
             "tls",
@@ -119,7 +119,7 @@ public final class MishapDrill {
             "--cluster",
             "ssyncd",
             "--dir",
-            setup.certificateDirectory().toString()));
+            settings.certificateDirectory().toString()));
     for (int number = 1; number <= MishapTestbed.BALANCERS; number++) {
       command.addAll(List.of("--member", "lb" + number));
     }

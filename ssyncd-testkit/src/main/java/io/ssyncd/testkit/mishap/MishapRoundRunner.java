@@ -94,7 +94,7 @@ final class MishapRoundRunner implements AutoCloseable {
   }
 
   /** Prints the failed rounds and the total. Returns whether all rounds passed. */
-  boolean printSummaryAndReturnWhetherAllPassed() {
+  boolean printSummaryAndCheckAllPassed() {
     failures.forEach(failure -> System.out.println("FAILED " + failure));
     System.out.printf("%d of %d rounds passed.%n", count - failures.size(), count);
     if (unhealthyClusters > 0) {

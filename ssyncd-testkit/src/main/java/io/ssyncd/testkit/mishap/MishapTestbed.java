@@ -89,11 +89,11 @@ final class MishapTestbed implements AutoCloseable {
   }
 
   /** Builds a testbed. The caller must close the testbed even if {@link #start} fails. */
-  static MishapTestbed create(TestbedSettings setup, Path directory)
+  static MishapTestbed create(TestbedSettings settings, Path directory)
       throws IOException, InterruptedException {
     Deque<AutoCloseable> resources = new ArrayDeque<>();
     try {
-      return new MishapTestbed(setup, directory, resources);
+      return new MishapTestbed(settings, directory, resources);
     } catch (IOException | InterruptedException | RuntimeException | AssertionError e) {
       closeAll(resources);
       throw e;
@@ -219,13 +219,13 @@ final class MishapTestbed implements AutoCloseable {
               .namespace()
               .callInNamespace(
                   () -> {
-                    deleteRecentEntries(addresses);
+                    deleteXtRecentEntries(addresses);
                     return null;
                   });
     }
   }
 
-  private static void deleteRecentEntries(Set<String> addresses) throws IOException {
+  private static void deleteXtRecentEntries(Set<String> addresses) throws IOException {
     for (String name : MishapFarms.RECENT_TABLES) {
       Path table = Path.of("/proc/thread-self/net/xt_recent", name);
       for (String row : Files.readAllLines(table)) {

@@ -22,7 +22,7 @@ interface Proxy extends AutoCloseable {
    * Returns the Pound process that serves clients and owns the session socket, or empty if Pound is
    * not running.
    */
-  Optional<ProcessHandle> worker();
+  Optional<ProcessHandle> workerProcess();
 
   /** Kills all Pound processes. {@link #restart} may still be called afterwards. */
   @Override

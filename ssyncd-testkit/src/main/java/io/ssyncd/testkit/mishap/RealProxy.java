@@ -44,7 +44,7 @@ final class RealProxy implements Proxy {
   }
 
   @Override
-  public Optional<ProcessHandle> worker() {
+  public Optional<ProcessHandle> workerProcess() {
     return pound.isAlive() ? ProcessHandle.of(pound.pid()) : Optional.empty();
   }
 

@@ -42,14 +42,14 @@ final class Round {
             + MishapTestbed.formatStatuses(statuses).indent(2).stripTrailing());
   }
 
-  void fail(String text) {
-    failures.add(text);
-    evidence.add("At " + now() + ": " + text);
+  void fail(String message) {
+    failures.add(message);
+    evidence.add("At " + now() + ": " + message);
   }
 
   /** Marks this test round as failed, and requests a new cluster for the next round. */
-  void failAndRequestNewCluster(String text) {
-    fail(text);
+  void failAndRequestNewCluster(String message) {
+    fail(message);
     needsRebuild = true;
   }
 

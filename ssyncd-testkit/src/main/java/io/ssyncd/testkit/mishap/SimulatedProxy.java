@@ -86,7 +86,7 @@ final class SimulatedProxy implements Proxy {
   }
 
   @Override
-  public Optional<ProcessHandle> worker() {
+  public Optional<ProcessHandle> workerProcess() {
     return Optional.ofNullable(process).filter(Process::isAlive).map(Process::toHandle);
   }
 

@@ -42,9 +42,9 @@ final class VipMonitor implements AutoCloseable {
   /**
    * Returns the balancers that gained the VIP after the given {@link System#nanoTime}, in order.
    */
-  List<Balancer> newVipHoldersSince(long nanos) {
+  List<Balancer> newVipHoldersSince(long sinceNanos) {
     return changes.stream()
-        .filter(change -> change.gainedVip() && change.atNanos() - nanos > 0)
+        .filter(change -> change.gainedVip() && change.atNanos() - sinceNanos > 0)
         .map(VipChange::balancer)
         .toList();
   }
@@ -62,16 +62,16 @@ final class VipMonitor implements AutoCloseable {
    * Formats the VIP gains and losses after the given time, such as {@code -lb1 at 0.1 s, +lb2 at
    * 0.7 s}.
    */
-  String describeVipMovesSince(long nanos) {
+  String describeVipMovesSince(long sinceNanos) {
     List<String> parts =
         changes.stream()
-            .filter(change -> change.atNanos() - nanos > 0)
+            .filter(change -> change.atNanos() - sinceNanos > 0)
             .map(
                 change ->
                     (change.gainedVip() ? "+" : "-")
                         + change.balancer()
                         + " at "
-                        + Wait.formatSeconds(Duration.ofNanos(change.atNanos() - nanos)))
+                        + Wait.formatSeconds(Duration.ofNanos(change.atNanos() - sinceNanos)))
             .toList();
     return parts.isEmpty() ? "unchanged" : String.join(", ", parts);
   }

@@ -66,7 +66,7 @@ final class DatasetWorkload implements Workload {
         .as("live dataset on %s", leader.name())
         .isEqualTo(generations.get(newest));
     for (DaemonMember member : testbed.cluster().members()) {
-      assertThat(TestbedRequests.datasetStatus(member).path("generations").findValuesAsText("name"))
+      assertThat(TestbedRequests.fetchDatasetStatus(member).path("generations").findValuesAsText("name"))
           .as("catalogue on %s", member.name())
           .containsExactlyElementsOf(generations.keySet());
       // Require only the newest dataset snapshot on each member's disk. A member that was down
@@ -75,7 +75,7 @@ final class DatasetWorkload implements Workload {
           .as("generations on the disk of %s", member.name())
           .containsKey(newest)
           .allSatisfy((name, tree) -> assertThat(tree).isEqualTo(generations.get(name)));
-      assertThat(TestbedRequests.datasetStatus(member).path("aside"))
+      assertThat(TestbedRequests.fetchDatasetStatus(member).path("aside"))
           .as("data that %s has set aside", member.name())
           .isEmpty();
     }

@@ -29,7 +29,7 @@ public enum Feature {
 
   /** Returns why this machine cannot test the feature, or empty if it can. */
   public Optional<String> findMissingPrerequisite() {
-    if (this != FILE_SET && !NetworkNamespace.isPermitted()) {
+    if (this != FILE_SET && !NetworkNamespace.isRunningAsRoot()) {
       return Optional.of("root is required");
     }
     if (this == DATASET && !Files.exists(Path.of("/dev/loop-control"))) {

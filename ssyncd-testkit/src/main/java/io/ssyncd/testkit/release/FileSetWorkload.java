@@ -56,12 +56,12 @@ final class FileSetWorkload implements Workload {
 
   @Override
   public void verify(DaemonMember leader) {
-    testbed.awaitFileVersion(versions.lastKey());
+    testbed.awaitFileSetVersionInstalled(versions.lastKey());
     for (DaemonMember member : testbed.cluster().members()) {
       assertThat(TreeListing.of(testbed.fileSetDirectory(member)))
           .as("file set on %s", member.name())
           .isEqualTo(versions.lastEntry().getValue());
-      assertThat(TestbedRequests.fileVersions(member))
+      assertThat(TestbedRequests.fetchFileSetVersions(member))
           .as("file history on %s", member.name())
           .map(version -> version.path("number").asLong())
           .containsExactlyElementsOf(versions.descendingKeySet());

@@ -42,7 +42,7 @@ final class NftStore implements RecordStore {
   }
 
   @Override
-  public String kind() {
+  public String recordKind() {
     return "nft";
   }
 

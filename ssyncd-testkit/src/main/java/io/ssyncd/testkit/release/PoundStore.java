@@ -18,7 +18,7 @@ final class PoundStore implements RecordStore {
   private static final int SESSIONS_PER_ROUND = 10;
 
   @Override
-  public String kind() {
+  public String recordKind() {
     return "http";
   }
 

@@ -31,7 +31,7 @@ final class RecentStore implements RecordStore {
   }
 
   @Override
-  public String kind() {
+  public String recordKind() {
     return "recent";
   }
 

@@ -13,7 +13,7 @@ import java.util.Set;
  */
 public interface RecordStore {
   /** Returns the name of the record kind as used on the command line, such as {@code http}. */
-  String kind();
+  String recordKind();
 
   /**
    * Adds a few records that are unique to this round to the member's Pound or kernel, and returns

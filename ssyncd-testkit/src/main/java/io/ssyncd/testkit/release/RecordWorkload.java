@@ -35,22 +35,22 @@ final class RecordWorkload implements Workload {
   public void verify(DaemonMember leader) {
     for (DaemonMember member : cluster.members()) {
       assertThat(readReplicatedRecords(member))
-          .as("%s records in the table of %s", store.kind(), member.name())
+          .as("%s records in the table of %s", store.recordKind(), member.name())
           .containsAll(acknowledged);
     }
     assertThat(store.readLocalRecords(leader))
-        .as("%s records in the Pound or kernel of the leader %s", store.kind(), leader.name())
+        .as("%s records in the Pound or kernel of the leader %s", store.recordKind(), leader.name())
         .containsAll(acknowledged);
   }
 
   private Set<String> readReplicatedRecords(DaemonMember member) {
-    return TestbedRequests.records(member, store.kind()).stream()
+    return TestbedRequests.records(member, store.recordKind()).stream()
         .map(store::formatRecord)
         .collect(toSet());
   }
 
   @Override
   public String summary() {
-    return acknowledged.size() + " " + store.kind() + " records";
+    return acknowledged.size() + " " + store.recordKind() + " records";
   }
 }

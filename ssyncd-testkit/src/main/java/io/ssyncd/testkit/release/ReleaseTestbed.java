@@ -97,12 +97,12 @@ public final class ReleaseTestbed implements AutoCloseable {
       Path directory,
       Set<Feature> features,
       Function<String, DataHost> diskFactory,
-      String... settings)
+      String... configLines)
       throws IOException, InterruptedException {
     ReleaseTestbed testbed = new ReleaseTestbed(directory);
     try {
       ClusterSpec spec = testbed.setUpHostsAndBuildSpec(features, diskFactory);
-      List.of(settings).forEach(spec::addConfigLine);
+      List.of(configLines).forEach(spec::addConfigLine);
       testbed.cluster = spec.build();
       return testbed;
     } catch (IOException | InterruptedException | RuntimeException | AssertionError e) {
@@ -251,11 +251,11 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Waits until every member reports that the given version of the file set is installed on all
    * members.
    */
-  public void awaitFileVersion(long number) {
+  public void awaitFileSetVersionInstalled(long version) {
     for (DaemonMember member : cluster().members()) {
       cluster()
           .awaitThat(
-              member.name() + " reports file version " + number + " on all members",
+              member.name() + " reports file version " + version + " on all members",
               () -> {
                 JsonNode set =
                     TestbedRequests.send(member, newRequest("files-status"))
@@ -264,7 +264,7 @@ public final class ReleaseTestbed implements AutoCloseable {
                         .path(0);
                 return set.path("equal").asBoolean()
                     && set.path("coming").isNull()
-                    && set.path("current").path("number").asLong() == number;
+                    && set.path("current").path("number").asLong() == version;
               });
     }
   }
@@ -290,7 +290,7 @@ public final class ReleaseTestbed implements AutoCloseable {
         .awaitThat(
             "the dataset is live on " + member.name(),
             () -> {
-              JsonNode status = TestbedRequests.datasetStatus(member);
+              JsonNode status = TestbedRequests.fetchDatasetStatus(member);
               return status.path("serving").asBoolean()
                   && status.path("live").asText().equals(member.name());
             });
@@ -307,7 +307,7 @@ public final class ReleaseTestbed implements AutoCloseable {
           .awaitThat(
               member.name() + " reports generation " + snapshotName + " on all followers",
               () -> {
-                JsonNode copies = TestbedRequests.datasetStatus(member).path("copies");
+                JsonNode copies = TestbedRequests.fetchDatasetStatus(member).path("copies");
                 return copies.findValuesAsText("holds").equals(List.of(snapshotName, snapshotName))
                     && copies.findValuesAsText("state").equals(List.of("same", "same"));
               });

@@ -96,9 +96,9 @@ public final class StoredDataRecorder {
     leader = transferLeadershipAndRunWorkloads("lb1");
 
     expected.set("records", fetchRecordsWithoutVolatileFields(leader));
-    expected.set("fileVersions", TestbedRequests.fileVersions(leader));
+    expected.set("fileVersions", TestbedRequests.fetchFileSetVersions(leader));
     expected.set("fileTrees", JSON.valueToTree(fileSet.expectedTreesByVersion()));
-    expected.set("generations", TestbedRequests.datasetStatus(leader).path("generations"));
+    expected.set("generations", TestbedRequests.fetchDatasetStatus(leader).path("generations"));
     expected.set("datasetTrees", JSON.valueToTree(dataset.expectedTreesBySnapshot()));
     // Run the digest command only as a barrier: it commits a log entry and waits for all members,
     // so every member's Raft log then contains all earlier changes.
@@ -129,7 +129,7 @@ public final class StoredDataRecorder {
         cluster.awaitThat(
             leader.name() + " commits " + line,
             () ->
-                TestbedRequests.records(leader, recent.kind()).stream()
+                TestbedRequests.records(leader, recent.recordKind()).stream()
                     .map(recent::formatRecord)
                     .anyMatch(line::equals));
       }
@@ -143,7 +143,7 @@ public final class StoredDataRecorder {
   private ArrayNode fetchRecordsWithoutVolatileFields(DaemonMember member) {
     ArrayNode records = JSON.createArrayNode();
     for (RecordStore store : testbed.recordStores()) {
-      for (JsonNode item : TestbedRequests.records(member, store.kind())) {
+      for (JsonNode item : TestbedRequests.records(member, store.recordKind())) {
         records.add(((ObjectNode) item).remove(List.of("name", "text")));
       }
     }

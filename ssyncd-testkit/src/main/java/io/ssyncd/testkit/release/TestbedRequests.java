@@ -50,7 +50,7 @@ public final class TestbedRequests {
   }
 
   /** Returns the published versions of the testbed's file set, newest first. */
-  public static JsonNode fileVersions(DaemonMember member) {
+  public static JsonNode fetchFileSetVersions(DaemonMember member) {
     return sendExpectingSuccess(
             member, newRequest("files-history").put("set", ReleaseTestbed.FILE_SET))
         .result()
@@ -58,7 +58,7 @@ public final class TestbedRequests {
   }
 
   /** Returns the status of the testbed's dataset, including the list of its snapshots. */
-  public static JsonNode datasetStatus(DaemonMember member) {
+  public static JsonNode fetchDatasetStatus(DaemonMember member) {
     return send(member, newRequest("data-status").put("set", ReleaseTestbed.DATASET))
         .result()
         .path("sets")

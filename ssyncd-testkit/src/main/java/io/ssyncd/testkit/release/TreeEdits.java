@@ -33,7 +33,7 @@ final class TreeEdits {
       byte[] binary = new byte[48];
       new Random(round).nextBytes(binary);
       writeFileWithMode(keys.resolve(round + ".key"), binary, round);
-      if (NetworkNamespace.isPermitted()) {
+      if (NetworkNamespace.isRunningAsRoot()) {
         // Only root can change a file's owner. On Debian, UID 1 is the user daemon and GID 2 is the
         // group bin.
         Files.setAttribute(keys.resolve(round + ".key"), "unix:uid", 1);

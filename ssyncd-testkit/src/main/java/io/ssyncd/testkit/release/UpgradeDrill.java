@@ -113,7 +113,7 @@ public final class UpgradeDrill implements AutoCloseable {
     Path config = Files.writeString(directory.resolve("probe.conf"), "ssyncd { nft {} }");
     ExternalCommand.Result check =
         ExternalCommand.run(
-            List.of(release.ssyncd().toString(), "--check", "--config", config.toString()));
+            List.of(release.ssyncdPath().toString(), "--check", "--config", config.toString()));
     return (check.stdout() + check.stderr()).contains("ssyncd.nft is unknown");
   }
 
@@ -160,7 +160,7 @@ public final class UpgradeDrill implements AutoCloseable {
   }
 
   private void install(DaemonMember member, Distribution distribution) {
-    member.install(distribution);
+    member.useDistribution(distribution);
     installed.put(member, distribution);
   }
 

@@ -40,10 +40,10 @@ public final class TestSummary {
     System.out.print(summarizeReports(Path.of(".")));
   }
 
-  /** Returns the summary of the reports of all modules directly below {@code checkout}. */
-  static String summarizeReports(Path checkout) throws IOException {
+  /** Returns the summary of the reports of all modules directly below {@code repositoryRoot}. */
+  static String summarizeReports(Path repositoryRoot) throws IOException {
     TestSummary summary = new TestSummary();
-    for (Path module : listSortedEntries(checkout)) {
+    for (Path module : listSortedEntries(repositoryRoot)) {
       for (Path report : listSortedEntries(module.resolve("target/surefire-reports"))) {
         if (report.getFileName().toString().matches("TEST-.*\\.xml")) {
           summary.readReport(module.getFileName().toString(), report);

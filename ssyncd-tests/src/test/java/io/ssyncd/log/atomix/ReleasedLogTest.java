@@ -180,7 +180,7 @@ class ReleasedLogTest {
     }
 
     @Override
-    public void onDatasetLive(String set) {
+    public void onDatasetBecameWritable(String set) {
       throw new AssertionError("dataset " + set + " went live without a running node");
     }
   }

@@ -71,7 +71,7 @@ class BadInputTest {
     cluster.awaitThat(
         "f1 is ingested", () -> FarmStatusJson.of(leader, "f1").path("ingesting").asBoolean());
     leader.pound("f1").generateTraffic("client-", SESSIONS);
-    cluster.awaitSessions("f1", SESSIONS);
+    cluster.awaitSessionCount("f1", SESSIONS);
   }
 
   @AfterAll
@@ -160,7 +160,7 @@ class BadInputTest {
     leader.pound("odd").start();
     try {
       leader.pound("odd").generateTraffic("client-", 5);
-      cluster.awaitSessions("odd", 5);
+      cluster.awaitSessionCount("odd", 5);
       Files.writeString(oddConfig, good.replace("ListenHTTP", "# a comment\nListenHTPP"));
       cluster.awaitThat("status names the line", () -> warnings(leader).contains(oddConfig + ":"));
       leader.pound("odd").kill();
@@ -175,7 +175,7 @@ class BadInputTest {
       assertThat(write.stdout()).isEqualTo("error writing http session data\n");
       assertThat(write.stderr()).contains("no-configuration", "5");
       assertThat(leader.pound("odd").sessions()).isEmpty();
-      cluster.awaitSessions("odd", 5);
+      cluster.awaitSessionCount("odd", 5);
     } finally {
       leader.pound("odd").kill();
       Files.writeString(oddConfig, good);
@@ -183,7 +183,7 @@ class BadInputTest {
   }
 
   @Test
-  void countsMalformedRecentRowsAndIngestsValidOnes() throws IOException {
+  void countsMalformedXtRecentRowsAndIngestsValidOnes() throws IOException {
     Path fresh = tables.resolve("T1");
     Files.writeString(
         fresh,

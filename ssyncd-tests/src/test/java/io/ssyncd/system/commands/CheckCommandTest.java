@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests {@code ssyncd --check} and daemon startup in a network namespace with its own hosts file.
  */
 @Tag("long")
-@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isPermitted")
+@EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
 class CheckCommandTest {
   private static final String HOSTS = "10.0.0.1 lb1\n10.0.0.2 lb2\n10.0.0.3 lb3\n";
 
@@ -85,7 +85,7 @@ class CheckCommandTest {
     command.addAll(List.of(wrapper));
     command.addAll(
         List.of(
-            Distribution.currentBuild().ssyncd().toString(), "--check", "-c", config.toString()));
+            Distribution.currentBuild().ssyncdPath().toString(), "--check", "-c", config.toString()));
     return ExternalCommand.run(command).assertSuccess();
   }
 
@@ -151,7 +151,7 @@ class CheckCommandTest {
   }
 
   private String status() {
-    String tool = Distribution.currentBuild().ssyncdctl().toString();
+    String tool = Distribution.currentBuild().ssyncdctlPath().toString();
     List<String> command =
         List.of(tool, "--socket", dir.resolve("ssyncd.sock").toString(), "status");
     return ExternalCommand.run(command).stdout().replaceAll("\\s+", " ");

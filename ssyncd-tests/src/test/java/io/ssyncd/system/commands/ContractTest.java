@@ -41,7 +41,7 @@ class ContractTest {
             .build();
     leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("client-", SESSIONS);
-    cluster.awaitSessions("f1", SESSIONS);
+    cluster.awaitSessionCount("f1", SESSIONS);
   }
 
   @AfterAll

@@ -29,13 +29,13 @@ class MaintenanceTest {
         ClusterSpec.inDirectory(dir).addFarm("shop", Farms.ONE_SERVICE).build()) {
       DaemonMember out = cluster.startPounds().start().awaitLeader();
       out.pound("shop").generateTraffic("client-", 20);
-      cluster.awaitSessions("shop", 20);
+      cluster.awaitSessionCount("shop", 20);
 
       ExternalCommand.Result taken = out.runCtl("maintenance", "on").assertSuccess();
       DaemonMember next = cluster.awaitLeader();
       assertThat(next).isNotSameAs(out);
       assertThat(taken.stdout()).startsWith(next.name() + " is serving.");
-      cluster.awaitThat("keepalived is told", () -> read(out.trackFile()).equals("-254"));
+      cluster.awaitThat("keepalived is told", () -> read(out.keepalivedTrackFile()).equals("-254"));
       for (DaemonMember each : cluster.members()) {
         cluster.awaitThat(each.name() + " says so", () -> each.hasWarning("out-of-service"));
       }

@@ -32,7 +32,7 @@ class MemberDiffTest {
    * becomes an ordinary argument.
    */
   private static String divergingDaemonJavaOptions() throws Exception {
-    Path lib = Distribution.currentBuild().ssyncdctl().resolveSibling("../lib").normalize();
+    Path lib = Distribution.currentBuild().ssyncdctlPath().resolveSibling("../lib").normalize();
     Path tests =
         Path.of(
             DivergingStateDaemon.class.getProtectionDomain().getCodeSource().getLocation().toURI());
@@ -55,7 +55,7 @@ class MemberDiffTest {
       DaemonMember good = cluster.followers().get(0);
       DaemonMember bad = cluster.followers().get(1);
       leader.pound("f1").generateTraffic("client-", 500);
-      cluster.awaitSessions("f1", 500);
+      cluster.awaitSessionCount("f1", 500);
       assertThat(good.runCtl("diff", leader.name(), bad.name()).exitCode()).isZero();
 
       Path garble = Files.createFile(bad.dataDirectory().resolveSibling("garble"));

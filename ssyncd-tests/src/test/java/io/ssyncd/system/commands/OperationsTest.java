@@ -42,14 +42,14 @@ class OperationsTest {
             .members("lb1", "lb2", "lb3", "lb4")
             .addFarm("shop", Farms.ONE_SERVICE);
     for (String name : List.of("lb1", "lb2", "lb3")) {
-      spec.setMemberListInConfigOf(name, "lb1", "lb2", "lb3");
+      spec.setMembersListedInConfigFile(name, "lb1", "lb2", "lb3");
     }
     Runbook runbook = Runbook.read("operations/maintenance.md", "operations/membership.md");
-    try (DaemonCluster cluster = spec.setMemberListInConfigOf("lb4", "lb4", "lb2").build()) {
+    try (DaemonCluster cluster = spec.setMembersListedInConfigFile("lb4", "lb4", "lb2").build()) {
       DaemonMember leader = cluster.startPounds().start("lb1", "lb2", "lb3").awaitLeader();
       leader.pound("shop").generateTraffic("client-", SESSIONS - 1);
       leader.pound("shop").runSimulatorCommand("request 0/0 " + FORGOTTEN);
-      cluster.awaitSessions("shop", SESSIONS);
+      cluster.awaitSessionCount("shop", SESSIONS);
 
       int held = SESSIONS;
       for (String step : runbook.steps()) {
@@ -57,7 +57,7 @@ class OperationsTest {
           run(cluster, line);
         }
         held -= step.equals("Forget a client") ? 1 : 0;
-        cluster.awaitSessions("shop", held);
+        cluster.awaitSessionCount("shop", held);
       }
       assertThat(cluster.runningMembers())
           .extracting(DaemonMember::name)
@@ -69,7 +69,7 @@ class OperationsTest {
     List<String> words = new ArrayList<>(List.of(line.command().split(" ")));
     String program = words.remove(0);
     if (line.host().equals("ca")) {
-      words.add(0, Distribution.currentBuild().ssyncd().toString());
+      words.add(0, Distribution.currentBuild().ssyncdPath().toString());
       ExternalCommand.run(dir, words).assertSuccess();
     } else if (program.equals("systemctl")) {
       assertThat(words).containsExactly("start", "ssyncd");

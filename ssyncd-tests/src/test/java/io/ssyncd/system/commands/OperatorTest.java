@@ -67,7 +67,7 @@ class OperatorTest {
   }
 
   @Test
-  void quitStopsDaemonWithExitCodeZeroAndStatusReportsNotRunning() {
+  void quitCommandStopsTheDaemonCleanly() {
     DaemonMember follower = cluster.followers().get(1);
 
     follower.runCtl("quit").assertSuccess();

@@ -51,7 +51,7 @@ class PurgeTest {
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("bob-", 50);
     leader.pound("f1").generateTraffic("alice-", 1);
-    cluster.awaitSessions("f1", 51);
+    cluster.awaitSessionCount("f1", 51);
     DaemonMember away = cluster.followers().get(0);
     DaemonMember stays = cluster.followers().get(1);
     cluster.awaitThat("its Pound has the session", () -> away.pound("f1").sessions().size() == 51);
@@ -76,7 +76,7 @@ class PurgeTest {
     assertThat(filesWith(KEY, away)).isNotEmpty();
 
     away.start();
-    cluster.awaitSessions("f1", 50);
+    cluster.awaitSessionCount("f1", 50);
     cluster.awaitThat("its files hold it no more", () -> filesWith(KEY, away).isEmpty());
     cluster.awaitThat(
         "all members have told so", () -> leader.runCtl("purge", "--key", KEY).exitCode() == 0);
@@ -90,13 +90,13 @@ class PurgeTest {
     for (DaemonMember next : List.of(away, leader)) {
       transferLeadershipTo(next);
       next.pound("f1").generateTraffic(next.name() + "-", 1);
-      cluster.awaitSessions("f1", ++sessions);
+      cluster.awaitSessionCount("f1", ++sessions);
       assertThat(next.runCtl("show", "http").assertSuccess().stdout())
           .contains("bob-0")
           .doesNotContain(KEY);
     }
     leader.pound("f1").generateTraffic("alice-", 1);
-    cluster.awaitSessions("f1", ++sessions);
+    cluster.awaitSessionCount("f1", ++sessions);
 
     leader.runCtl("clear", "http", "--yes").assertSuccess();
     // A purge without matches still takes a snapshot, which replaces the log segment that contains
@@ -106,7 +106,7 @@ class PurgeTest {
     cluster.awaitLeader().pound("f1").generateTraffic("carol-", 1);
     cluster.awaitThat(
         "carol is replicated", () -> leader.runCtl("show", "http").stdout().contains("carol-0"));
-    cluster.awaitSessions("f1", 1);
+    cluster.awaitSessionCount("f1", 1);
     for (DaemonMember member : cluster.members()) {
       assertThat(member.readDaemonLog()).as("the log of " + member.name()).doesNotContain(KEY);
     }

@@ -41,7 +41,7 @@ class ReloadTest {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", 50);
       leader.pound("f2").generateTraffic("early-", 20);
-      cluster.awaitSessions("f1", 50);
+      cluster.awaitSessionCount("f1", 50);
       assertThat(leader.runCtl("reload").assertSuccess().stdout())
           .startsWith("No settings have changed.\n");
 
@@ -60,13 +60,13 @@ class ReloadTest {
         assertThat(each.runCtl("reload").assertSuccess().stdout())
             .startsWith("needs a restart: promotion.deadline\n");
       }
-      cluster.awaitSessions("f2", 20);
-      cluster.awaitSessions("f1", 50);
+      cluster.awaitSessionCount("f2", 20);
+      cluster.awaitSessionCount("f1", 50);
 
       leader.runCtl("switch", "backup").assertSuccess();
       DaemonMember next = cluster.awaitLeader();
       cluster.awaitThat("the hook is run", () -> Files.exists(dir.resolve(next.name() + ".heard")));
-      cluster.awaitSessions("f1", 50);
+      cluster.awaitSessionCount("f1", 50);
 
       next.replaceInConfigFile("promotion.deadline = 7 s", "promotion.deadline = soon");
       ExternalCommand.Result refused = next.runCtl("reload");

@@ -79,7 +79,7 @@ class SeenInBrowserTest {
         Browser browser = new Browser(dir)) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound(FARM).generateTraffic("secret-", SESSIONS);
-      cluster.awaitSessions(FARM, SESSIONS);
+      cluster.awaitSessionCount(FARM, SESSIONS);
       DaemonMember watched = cluster.followers().get(0);
 
       browser.open(
@@ -128,7 +128,7 @@ class SeenInBrowserTest {
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void statusPageCountsAllRecordKindsAndShowsVipHolderAcrossFailover() throws Exception {
     assumeTrue(Browser.isInstalled(), "chromium is installed");
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     assumeTrue(KeepalivedProcess.isInstalled(), "keepalived is installed");
     String manual = System.getenv(SCREENSHOTS);
     Files.createDirectories(PICTURES);

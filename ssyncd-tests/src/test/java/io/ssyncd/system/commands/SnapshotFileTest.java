@@ -41,7 +41,7 @@ class SnapshotFileTest {
     cluster = ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("client-", SESSIONS);
-    cluster.awaitSessions("f1", SESSIONS);
+    cluster.awaitSessionCount("f1", SESSIONS);
   }
 
   @AfterAll
@@ -56,7 +56,7 @@ class SnapshotFileTest {
   }
 
   @Test
-  void savedSnapshotIsCompletePrivateAndOverwrittenOnlyWithForce() throws IOException {
+  void saveCommandCreatesOwnerOnlyFileAndOverwritesOnlyWithForce() throws IOException {
     DaemonMember follower = cluster.followers().get(0);
     Path file = save(follower, "first.saved");
 
@@ -79,7 +79,7 @@ class SnapshotFileTest {
   }
 
   @Test
-  void restoreRejectsCorruptFileWithByteOffsetAndKeepsState() throws IOException {
+  void restoreCommandRejectsCorruptSnapshotFileAndKeepsSessions() throws IOException {
     DaemonMember follower = cluster.followers().get(0);
     byte[] bytes = Files.readAllBytes(save(follower, "second.saved"));
     bytes[bytes.length / 2] ^= 1;
@@ -91,7 +91,7 @@ class SnapshotFileTest {
     assertThat(refused.stderr()).contains("before byte ");
     assertThat(follower.runCtl("snapshot", "restore", dir.resolve("absent").toString()).exitCode())
         .isEqualTo(66);
-    cluster.awaitSessions("f1", SESSIONS);
+    cluster.awaitSessionCount("f1", SESSIONS);
   }
 
   @Test
@@ -112,7 +112,7 @@ class SnapshotFileTest {
 
     assertThat(restored.stderr()).contains("restored " + SESSIONS + " HTTP sessions");
     cluster.awaitLeader();
-    cluster.awaitSessions("f1", SESSIONS);
+    cluster.awaitSessionCount("f1", SESSIONS);
     assertThat(leader.pound("f1").sessions()).containsAll(before);
     assertThat(follower.runCtl("digest").exitCode()).isZero();
     assertThat(follower.runCtl("snapshot", "abandon").assertSuccess().stderr())

@@ -65,8 +65,8 @@ class ToolTest {
     follower = cluster.followers().get(0);
     leader.pound("f1").generateTraffic("client-", 30);
     leader.pound("basic").runSimulatorCommand("request 0/0 " + SECRET);
-    cluster.awaitSessions("f1", 30);
-    cluster.awaitSessions("basic", 1);
+    cluster.awaitSessionCount("f1", 30);
+    cluster.awaitSessionCount("basic", 1);
     cluster.awaitThat(
         "the rows are held",
         () -> leader.status().orElseThrow().at("/sessions/recent/T1").asInt() == 2);
@@ -174,7 +174,7 @@ class ToolTest {
 
   @Test
   @Order(3)
-  void topWithoutTerminalPrintsOnePlainTextReport() {
+  void topCommandPrintsPlainTextIfOutputIsNotATerminal() {
     String text = follower.runCtl("top", "--interval", "1").assertSuccess().stdout();
 
     assertThat(text.lines()).allSatisfy(line -> assertThat(line).hasSizeLessThan(81));
@@ -185,7 +185,7 @@ class ToolTest {
 
   @Test
   @Order(4)
-  void findShowsTheRecordAndTheLogIndexThatCreatedIt() throws IOException {
+  void findCommandShowsMatchingSessionAndItsRaftLogIndex() throws IOException {
     ExternalCommand.Result text = follower.runCtl("find", "client-7");
     assertThat(text.assertSuccess().stdout())
         .contains("http f1, port ", "key client-7", "backend ", "at log index ");
@@ -202,7 +202,7 @@ class ToolTest {
 
   @Test
   @Order(5)
-  void historyCommandShowsSessionChangesAndSearchedRaftIndexRange() throws IOException {
+  void historyCommandListsChangesToASessionFromTheRaftLog() throws IOException {
     leader.pound("f1").runSimulatorCommand("request 0/0 moving");
     cluster.awaitThat("it is held", () -> follower.runCtl("find", "moving").exitCode() == 0);
 
@@ -274,7 +274,7 @@ class ToolTest {
 
     WatchProcess(String... arguments) throws IOException {
       List<String> command = new ArrayList<>();
-      command.add(Distribution.currentBuild().ssyncdctl().toString());
+      command.add(Distribution.currentBuild().ssyncdctlPath().toString());
       command.addAll(List.of("--socket", follower.controlSocket().toString(), "watch"));
       command.addAll(List.of(arguments));
       process = new ProcessBuilder(command).redirectErrorStream(true).start();

@@ -52,7 +52,7 @@ class WriteTest {
    * for another backend.
    */
   @Test
-  void writeReportsRejectedSessionsAndWritesTheRestWithoutCrashingPound() throws Exception {
+  void writeCommandSkipsAndReportsSessionsThatDoNotMatchPoundConfig() throws Exception {
     cluster =
         ClusterSpec.inDirectory(dir)
             .disableStandbySync()
@@ -70,7 +70,7 @@ class WriteTest {
     for (int i = 0; i < GOOD; i++) {
       add(leader, 0, "good-" + i, i % 2);
     }
-    cluster.awaitSessions("f1", GOOD + refused.size());
+    cluster.awaitSessionCount("f1", GOOD + refused.size());
     DaemonMember follower = cluster.followers().get(0);
     follower.pound("f1").kill();
     Farm changed = withChangedBackends(Farm.ofSpec("f1", "2x86400,3x86400"));
@@ -145,7 +145,7 @@ class WriteTest {
    * is committed.
    */
   @Test
-  void restoreFailsWhenRestartedMemberHasNoQuorumOrSnapshot() throws Exception {
+  void writeCommandFailsAfterRestartWithNeitherQuorumNorSnapshot() throws Exception {
     cluster =
         ClusterSpec.inDirectory(dir)
             .disableStandbySync()
@@ -154,7 +154,7 @@ class WriteTest {
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("client-", 100);
-    cluster.awaitSessions("f1", 100);
+    cluster.awaitSessionCount("f1", 100);
     DaemonMember alone = cluster.followers().get(0);
     cluster.killAll();
     alone.start();
@@ -169,7 +169,7 @@ class WriteTest {
     assertThat(text.stderr()).contains("has no snapshot");
     assertThat(report.path("result").asText()).isEqualTo("unavailable");
     assertThat(report.path("index").asLong()).isZero();
-    assertThat(java.nio.file.Files.readString(alone.trackFile(), StandardCharsets.US_ASCII))
+    assertThat(java.nio.file.Files.readString(alone.keepalivedTrackFile(), StandardCharsets.US_ASCII))
         .isEqualTo("0\n");
     assertThat(alone.pound("f1").sessions()).isEmpty();
   }

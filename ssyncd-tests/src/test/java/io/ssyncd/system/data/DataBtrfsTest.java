@@ -17,7 +17,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
   }
 
   @Test
-  void snapshotWarnsAboutNestedSubvolume() {
+  void leaderWarnsWhenSnapshottingDatasetWithNestedSubvolume() {
     DaemonMember live = data.awaitServing();
     data.disk(live).runShell("btrfs subvolume create www/nested").assertSuccess();
     data.retryUntilSuccess(live, DatasetTestCluster.datasetRequest("data-snapshot"));

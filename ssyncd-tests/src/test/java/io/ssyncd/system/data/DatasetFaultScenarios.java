@@ -42,7 +42,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   }
 
   @Test
-  void killedLeaderIsReportedAsBehindAndCatchesUpIncrementally() throws IOException {
+  void replicaOfKilledLeaderIsShownAsLaggingAndCatchesUpIncrementally() throws IOException {
     DaemonMember old = data.awaitServing();
     data.kill(old);
     data.awaitAllWritesReplicated();

@@ -36,7 +36,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   }
 
   @Test
-  void ssyncdctlCanCreateAndPullAndShowADatasetSnapshot() throws IOException {
+  void ssyncdctlCreatesDatasetSnapshotAndCopiesItToAStandby() throws IOException {
     DaemonMember standby = putStandbyInMaintenance();
     data.write(nextFileName(), SMALL_FILE_BYTES);
     runCtlWithRetry(standby, "data", "snapshot", DatasetTestDisk.SET);
@@ -115,7 +115,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   }
 
   @Test
-  void wipedMemberDoesNotServeBeforeItHasAReplica() throws IOException {
+  void wipedMemberDoesNotServeDatasetUntilItHasAReplica() throws IOException {
     DaemonMember wiped = putStandbyInMaintenance();
     data.kill(wiped);
     wiped.deleteDataDirectory();

@@ -96,7 +96,7 @@ class RandomDatasetFaultsTest {
    */
   @Test
   @Timeout(value = 1, unit = TimeUnit.DAYS)
-  void randomFaultsLeaveFsyncedWritesInDatasetOrInAReportedCopy() throws Exception {
+  void randomFaultsNeverLoseFsyncedWritesSilently() throws Exception {
     log.info("-Dssyncd.seed={} -Dssyncd.rounds={}", SEED, ROUNDS);
     Random seeds = new Random(SEED);
     try (DatasetApplication application = new DatasetApplication(testbed, ledger)) {

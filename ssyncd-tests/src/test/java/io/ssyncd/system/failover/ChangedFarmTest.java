@@ -97,7 +97,7 @@ class ChangedFarmTest {
         DaemonMember first = cluster.start().awaitLeader();
         DaemonMember second = cluster.followers().get(0);
         Map<Client, String> originalBackends = sendClientRequests(pound(first));
-        cluster.awaitSessions(FARM, originalBackends.size());
+        cluster.awaitSessionCount(FARM, originalBackends.size());
 
         pound(second).configure(farm(second.host(), FarmChange::before));
         transferLeadershipTo(cluster, second);
@@ -146,7 +146,7 @@ class ChangedFarmTest {
         DaemonMember renamed = cluster.followers().get(0);
         DaemonMember other = cluster.followers().get(1);
         Map<Client, String> originalBackends = sendClientRequests(pound(leader));
-        cluster.awaitSessions(FARM, originalBackends.size());
+        cluster.awaitSessionCount(FARM, originalBackends.size());
 
         pound(renamed).configure(withRenamedServices(farm(renamed.host(), FarmChange::before)));
         pound(renamed).restartWithCurrentConfig();
@@ -206,8 +206,8 @@ class ChangedFarmTest {
     }
 
     private Set<Farm.Backend> backends(Host host) {
-      Set<Farm.Backend> all = new HashSet<>(FarmChange.backends(farm(host, FarmChange::before)));
-      all.addAll(FarmChange.backends(farm(host, FarmChange::after)));
+      Set<Farm.Backend> all = new HashSet<>(FarmChange.allBackendsOf(farm(host, FarmChange::before)));
+      all.addAll(FarmChange.allBackendsOf(farm(host, FarmChange::after)));
       return all;
     }
 

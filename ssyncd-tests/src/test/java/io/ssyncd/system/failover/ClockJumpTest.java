@@ -64,7 +64,7 @@ class ClockJumpTest {
     follower = cluster.followers().get(0);
     acknowledged.startCollectingCommittedKeys(cluster);
     leader.pound("f1").generateTraffic("earlier-", INITIAL_SESSIONS);
-    cluster.awaitSessions("f1", INITIAL_SESSIONS);
+    cluster.awaitSessionCount("f1", INITIAL_SESSIONS);
     clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
     clients.start();
     awaitMoreAcknowledgedSessions();

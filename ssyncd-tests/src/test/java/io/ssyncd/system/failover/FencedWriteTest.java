@@ -102,7 +102,7 @@ class FencedWriteTest {
   }
 
   private void startWithKernelTables() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     for (NetworkNamespace balancer : network.namespaces()) {
       balancer.createRecentTable("A", false);
@@ -144,7 +144,7 @@ class FencedWriteTest {
         ClusterSpec.inDirectory(dir).disableStandbySync().addFarm("f1", Farms.LONG_TTL).build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic(CLIENT, SESSIONS);
-    cluster.awaitSessions("f1", SESSIONS);
+    cluster.awaitSessionCount("f1", SESSIONS);
     DaemonMember oldLeader = cluster.followers().get(0);
     oldLeader.pound("f1").runSimulatorCommand("stall-after " + WRITTEN);
 

@@ -37,7 +37,7 @@ class KilledLeaderTest {
       cluster.startPounds().start();
       DaemonMember leader = cluster.awaitLeader();
       leader.pound("f1").generateTraffic("client-", SESSIONS);
-      cluster.awaitSessions("f1", SESSIONS);
+      cluster.awaitSessionCount("f1", SESSIONS);
       List<String> before = leader.pound("f1").sessions();
 
       final long killed = System.nanoTime();
@@ -54,7 +54,7 @@ class KilledLeaderTest {
           (System.nanoTime() - killed) / 1_000_000);
 
       assertThat(successor.pound("f1").sessions()).isEqualTo(before);
-      cluster.awaitSessions("f1", SESSIONS);
+      cluster.awaitSessionCount("f1", SESSIONS);
       assertThat(successor.runCtl("show", "mode").stdout()).isEqualTo("master\n");
       assertOldLeaderRejoinsAsFollower(cluster, leader);
     }
@@ -66,7 +66,7 @@ class KilledLeaderTest {
     cluster.await(
         "the old leader follows",
         () -> old.status().filter(s -> s.path("role").asText().equals("follower")));
-    cluster.awaitSessions("f1", SESSIONS);
+    cluster.awaitSessionCount("f1", SESSIONS);
     assertThat(old.runCtl("show", "mode").stdout()).isEqualTo("backup\n");
   }
 }

@@ -45,7 +45,7 @@ class LostPoundTest {
   @BeforeEach
   void awaitConvergence() {
     leader = cluster.awaitLeader();
-    cluster.awaitSessions("f1", expectedSessions);
+    cluster.awaitSessionCount("f1", expectedSessions);
   }
 
   @AfterAll
@@ -62,7 +62,7 @@ class LostPoundTest {
     cluster.awaitThat(
         "the leader says that its Pound is away",
         () -> leader.status().filter(s -> !isPoundConnected(s)).isPresent());
-    cluster.awaitSessions("f1", expectedSessions);
+    cluster.awaitSessionCount("f1", expectedSessions);
     leader.pound("f1").start();
 
     cluster.awaitThat(
@@ -70,7 +70,7 @@ class LostPoundTest {
     assertThat(leader.pound("f1").sessions()).isEqualTo(before);
     leader.pound("f1").generateTraffic("after-", 10);
     expectedSessions += 10;
-    cluster.awaitSessions("f1", expectedSessions);
+    cluster.awaitSessionCount("f1", expectedSessions);
     assertThat(cluster.awaitLeader()).isSameAs(leader);
     cluster.startPounds();
   }
@@ -87,21 +87,21 @@ class LostPoundTest {
     cluster.awaitThat(
         "the leader's Pound holds all", () -> now.pound("f1").sessionCount() >= expectedSessions);
     assertThat(now.pound("f1").sessions()).isEqualTo(before);
-    cluster.awaitSessions("f1", expectedSessions);
+    cluster.awaitSessionCount("f1", expectedSessions);
   }
 
   /** Regression test for a defect in which only 2 of 31 sessions were replicated. */
   @Test
-  void keepsExistingSessionsWhenAnotherServiceGetsItsFirstSession() {
+  void firstSessionOfAServiceDoesNotEraseSessionsOfOtherServices() {
     for (int i = 0; i < 30; i++) {
       leader.pound("f2").runSimulatorCommand("request 0/0 of-service-0-" + i);
     }
-    cluster.awaitSessions("f2", 30);
+    cluster.awaitSessionCount("f2", 30);
 
     leader.pound("f2").runSimulatorCommand("request 0/1 first-of-service-1");
     leader.pound("f2").runSimulatorCommand("request 1/0 first-of-listener-1");
 
-    cluster.awaitSessions("f2", 32);
+    cluster.awaitSessionCount("f2", 32);
     assertThat(leader.pound("f2").sessions()).hasSize(32);
   }
 

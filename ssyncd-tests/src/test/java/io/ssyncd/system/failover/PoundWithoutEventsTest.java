@@ -43,7 +43,7 @@ class PoundWithoutEventsTest {
     cluster = ClusterSpec.inDirectory(dir).addFarm("f1", Farms.THREE_SERVICES).build();
     affectedMember = cluster.startPounds().start().awaitLeader();
     affectedMember.pound("f1").generateTraffic("client-", SESSIONS);
-    cluster.awaitSessions("f1", SESSIONS);
+    cluster.awaitSessionCount("f1", SESSIONS);
   }
 
   @AfterEach
@@ -74,7 +74,7 @@ class PoundWithoutEventsTest {
     DaemonMember successor = cluster.awaitLeader();
     assertThat(successor).isNotSameAs(affectedMember);
     successor.pound("f1").generateTraffic("after-", 10);
-    cluster.awaitSessions("f1", SESSIONS + 10);
+    cluster.awaitSessionCount("f1", SESSIONS + 10);
 
     affectedMember.pound("f1").kill();
     affectedMember.pound("f1").start();
@@ -92,7 +92,7 @@ class PoundWithoutEventsTest {
    */
   private void breakEventStream() {
     try (SyncClient client = SyncClient.connect(affectedMember.poundSocket("f1"))) {
-      client.send(SyncFrame.syncRequest("f1"));
+      client.send(SyncFrame.encodeDumpRequest("f1"));
       assertThat(client.read(1, Duration.ofSeconds(30))).isNotEmpty();
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -44,7 +44,7 @@ class ServedAloneTest {
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     cluster =
         ClusterSpec.inDirectory(dir)
@@ -115,7 +115,7 @@ class ServedAloneTest {
   void sessionsCreatedDuringQuorumLossReachTheNextLeader() throws Exception {
     DaemonMember first = awaitServing();
     first.pound("f1").generateTraffic("before-", BEFORE);
-    cluster.awaitSessions("f1", BEFORE);
+    cluster.awaitSessionCount("f1", BEFORE);
     List<String> before = first.pound("f1").sessions();
 
     List<DaemonMember> dead = new ArrayList<>(cluster.members());
@@ -146,7 +146,7 @@ class ServedAloneTest {
     survivor.resume();
 
     cluster.awaitThat("it leads and collects", () -> VipCluster.isIngesting(survivor));
-    cluster.awaitSessions("f1", BEFORE + ALONE);
+    cluster.awaitSessionCount("f1", BEFORE + ALONE);
     cluster.awaitThat("it owes nothing any more", () -> !survivor.hasWarning("served-alone"));
   }
 }

@@ -46,7 +46,7 @@ class ShiftedClockTest {
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     String problem = DaemonCluster.movableClocksUnavailableReason().orElse("");
     assumeTrue(problem.isEmpty(), "NOT TESTED: clocks that are off: " + problem);
     network = BalancerNetwork.of(3);
@@ -121,7 +121,7 @@ class ShiftedClockTest {
     NetworkNamespace kernel = network.namespaceOf(leader);
     kernel.addLoopbackAddress(CLIENT);
     long before = System.currentTimeMillis();
-    kernel.sendPackets(CLIENT, 1);
+    kernel.sendUdpPacketsToSelf(CLIENT, 1);
     long after = System.currentTimeMillis();
     cluster.awaitRecordCount("recent", "T4", 1);
     DaemonMember follower = cluster.followers().get(0);

@@ -38,7 +38,7 @@ class FileSetPropagationTest {
 
   @BeforeAll
   static void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     sets = FileSetTestCluster.start(dir);
     members = sets.cluster.members();
     sets.edit(members.get(0), "main", "first");
@@ -108,7 +108,7 @@ class FileSetPropagationTest {
   }
 
   @Test
-  void deletionReplicatesAndIgnoredFilesAreKept() throws Exception {
+  void replicatesFileDeletionButKeepsEditorBackupFiles() throws Exception {
     DaemonMember author = members.get(2);
     sets.edit(author, "short-lived", "x");
     sets.awaitEverywhere("short-lived", "x");
@@ -210,7 +210,7 @@ class FileSetPropagationTest {
   }
 
   @Test
-  void publishFailsIfSymlinkLeavesFileSetOrFileOwnerIsUnknownToOtherMembers() throws Exception {
+  void publishCommandRejectsEscapingSymlinksAndUnknownFileOwners() throws Exception {
     DaemonMember author = members.get(2);
     SortedMap<String, String> before = sets.readTree(members.get(0));
     Path out = sets.fileSetDirectory(author).resolve("out");

@@ -34,7 +34,7 @@ class FileSetRecoveryTest {
 
   @BeforeAll
   static void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     sets = FileSetTestCluster.start(dir);
     members = sets.cluster.members();
     sets.edit(members.get(0), "main", "first");

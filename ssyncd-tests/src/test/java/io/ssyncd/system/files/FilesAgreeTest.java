@@ -44,7 +44,7 @@ class FilesAgreeTest {
 
   @BeforeAll
   static void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     sets = FileSetTestCluster.start(dir);
     members = sets.cluster.members();
     vipHolder = members.get(2);

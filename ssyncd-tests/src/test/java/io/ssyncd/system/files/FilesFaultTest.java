@@ -51,7 +51,7 @@ class FilesFaultTest {
 
   @BeforeAll
   static void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     sets = FileSetTestCluster.start(dir);
     members = sets.cluster.members();
   }

@@ -38,7 +38,7 @@ class FilesOperatorTest {
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     sets = FileSetTestCluster.start(dir, "collect = by-hand");
     one = sets.cluster.members().get(0);
     other = sets.cluster.members().get(1);
@@ -102,7 +102,7 @@ class FilesOperatorTest {
    * change.
    */
   @Test
-  void verifyDetectsChangedContentWithUnchangedSizeAndTimestamp() throws Exception {
+  void verifyOptionDetectsEditThatKeepsFileSizeAndTimestamp() throws Exception {
     sets.edit(one, "main", "good");
     sets.publish(one).assertSuccess();
     sets.awaitEverywhere("main", "good");
@@ -123,7 +123,7 @@ class FilesOperatorTest {
   }
 
   @Test
-  void reloadAppliesFileSetSettingsWithoutRestart() throws Exception {
+  void reloadCommandAppliesFileSetSettingsWithoutRestart() throws Exception {
     sets.edit(one, "main", "first");
     sets.publish(one).assertSuccess();
     sets.awaitEverywhere("main", "first");

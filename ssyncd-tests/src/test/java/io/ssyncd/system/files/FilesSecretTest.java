@@ -36,7 +36,7 @@ class FilesSecretTest {
 
   @Test
   void witnessReloadsChangedFileSetSettingsWithoutRestart() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     try (FileSetTestCluster sets =
         FileSetTestCluster.startWithMembers(dir, List.of("lb1", "lb2", "w1"), "only = [a]")) {
       DaemonMember witness = sets.cluster.member("w1");
@@ -57,7 +57,7 @@ class FilesSecretTest {
    */
   @Test
   void privateKeyNeverAppearsInLogsOrOnAWitness() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     // Make the parent directory world-readable, because ssyncd treats everything below an
     // owner-only directory as private.
     Path unused = Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
@@ -107,7 +107,7 @@ class FilesSecretTest {
   @Test
   @Tag("share-8")
   void transferringLargeFileSetToAMemberCausesNoElection() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     try (FileSetTestCluster sets = FileSetTestCluster.start(dir)) {
       DaemonMember late = sets.followers().get(1);
       DaemonMember author = sets.followers().get(0);

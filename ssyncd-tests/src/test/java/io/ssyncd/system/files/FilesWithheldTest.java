@@ -23,7 +23,7 @@ class FilesWithheldTest {
   @Test
   void openLogFileIsReportedAndDoesNotBlockReplicationOfOtherFiles(@TempDir Path dir)
       throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     try (FileSetTestCluster sets = FileSetTestCluster.startWithoutVip(dir)) {
       DaemonMember author = sets.cluster.members().get(0);
       DaemonMember other = sets.cluster.members().get(1);

@@ -91,7 +91,7 @@ class RandomFilesTest {
 
   @BeforeEach
   void publishTheFirstVersion() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "network namespaces need root");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "network namespaces need root");
     sets = FileSetTestCluster.startWithoutVip(dir);
     Files.writeString(dir.resolve("check"), CHECK.formatted(sets.path(), EditOracle.REFUSAL));
     Files.writeString(

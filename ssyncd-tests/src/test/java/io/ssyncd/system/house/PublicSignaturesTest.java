@@ -55,7 +55,7 @@ public class PublicSignaturesTest {
   }
 
   @Test
-  void listsMembersOfAnInterfaceAndMarksMethodsToImplement() {
+  void listsInterfaceMembersAndMarksAbstractMethods() {
     String read =
         "<E extends T> java.util.List<E> read(T, java.lang.String[]...) throws java.io.IOException";
     assertThat(of(Port.class))

@@ -45,7 +45,7 @@ class KeepalivedExamplesTest {
 
   @BeforeEach
   void createHost() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
     run = dir.resolve("run");
     network = BalancerNetwork.of(1);

@@ -36,7 +36,7 @@ class KeepalivedPoundTest {
 
   @BeforeEach
   void assumeKeepalivedAndNamespaces() {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
   }
 

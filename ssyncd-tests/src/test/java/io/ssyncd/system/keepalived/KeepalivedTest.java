@@ -47,7 +47,7 @@ class KeepalivedTest {
 
   @BeforeEach
   void assumeKeepalivedAndNamespaces() {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
   }
 

@@ -40,7 +40,7 @@ class KeepalivedUnderLoadTest {
 
   @Test
   void vipMovesExactlyOncePerHandoverUnderCpuLoad() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
     try (KeepalivedOnlyCluster balancers =
         new KeepalivedOnlyCluster(dir, "vip-follows-leader.conf", 3)) {

@@ -46,7 +46,7 @@ class PromotionScriptTest {
 
   @Test
   void legacyFailoverScriptWorksUnmodified() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     Farm farm = Farm.ofSpec("f1", Farms.LONG_TTL);
     try (BalancerNetwork network = BalancerNetwork.of(2);
         PairHost first =

@@ -123,7 +123,7 @@ public final class VipCluster implements AutoCloseable {
    * the next start or reload.
    */
   void configureKeepalived(DaemonMember member, int priority) {
-    keepalived(member).configure(example.configFor(member, priority));
+    keepalived(member).configure(example.buildConfigText(member, priority));
   }
 
   /** Returns whether the VIP is configured in the member's network namespace. */
@@ -195,7 +195,7 @@ public final class VipCluster implements AutoCloseable {
    * member's daemon exits.
    */
   void runExecStopPost(DaemonMember member) throws IOException {
-    runExecStopPostOnTrackFile(member.trackFile());
+    runExecStopPostOnTrackFile(member.keepalivedTrackFile());
   }
 
   /** Runs the systemd unit's ExecStopPost command on the given keepalived track file. */
@@ -239,7 +239,7 @@ public final class VipCluster implements AutoCloseable {
       host.run("ip", "addr", "del", VIP + "/24", "dev", "eth0");
     }
     Files.writeString(host.recentTablesDirectory().resolve(TABLE), "/");
-    Files.deleteIfExists(member.trackFile());
+    Files.deleteIfExists(member.keepalivedTrackFile());
     Files.deleteIfExists(KeepalivedExample.notifyFifoPath(member));
     network.reconnect(member);
     poundHttpListener(member).close();

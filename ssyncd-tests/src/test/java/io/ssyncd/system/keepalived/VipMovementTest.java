@@ -51,7 +51,7 @@ class VipMovementTest {
 
   @BeforeEach
   void requireRootAndKeepalived() {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
   }
 

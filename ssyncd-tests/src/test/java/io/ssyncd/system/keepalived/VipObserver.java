@@ -74,7 +74,7 @@ public final class VipObserver {
    * invalid.
    */
   public static int readTrackFile(DaemonMember member) {
-    Path file = member.trackFile();
+    Path file = member.keepalivedTrackFile();
     try {
       return Integer.parseInt(Files.readString(file).strip());
     } catch (IOException | NumberFormatException e) {

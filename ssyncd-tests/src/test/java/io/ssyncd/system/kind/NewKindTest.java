@@ -37,7 +37,7 @@ class NewKindTest {
    * class name then becomes a program argument.
    */
   private static String pluginJavaOptions() throws Exception {
-    Path lib = Distribution.currentBuild().ssyncdctl().resolveSibling("../lib").normalize();
+    Path lib = Distribution.currentBuild().ssyncdctlPath().resolveSibling("../lib").normalize();
     Path tests =
         Path.of(LinesDaemon.class.getProtectionDomain().getCodeSource().getLocation().toURI());
     return SMALL_FILES + " -cp " + lib + "/*:" + tests + " " + LinesDaemon.class.getName();
@@ -69,7 +69,7 @@ class NewKindTest {
   }
 
   @Test
-  void pluginRecordKindIsReplicatedShownAndWritten() throws Exception {
+  void recordKindFromAPluginReplicatesAndWorksWithSsyncdctl() throws Exception {
     try (DaemonCluster cluster = cluster()) {
       DaemonMember leader = cluster.start().awaitLeader();
       DaemonMember follower = cluster.member(leader.name().equals("lb1") ? "lb2" : "lb1");

@@ -170,7 +170,7 @@ class ImportTest {
   }
 
   @Test
-  void malformedInputCausesReconnectWithoutDataLoss() throws IOException {
+  void importReconnectsAndKeepsSessionsIfLegacyMasterSendsGarbage() throws IOException {
     try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1")) {
       long now = System.currentTimeMillis() / 1000;
       legacyMaster.putSession("f3", 0, 0, 0, "good", "10.0.0.1", now);

@@ -144,7 +144,7 @@ class MigrationTest {
     } else if (command.startsWith("ssyncd --check")) {
       ExternalCommand.run(
               List.of(
-                  Distribution.currentBuild().ssyncd().toString(),
+                  Distribution.currentBuild().ssyncdPath().toString(),
                   "--check",
                   "--config",
                   member.config().toString()))
@@ -152,7 +152,7 @@ class MigrationTest {
     } else if (command.endsWith("--follow")) {
       assertThat(command).isEqualTo("ssyncdctl import " + legacyMasterAddress + " --follow");
       continuousImport = BackgroundImport.start(member, legacyMaster.hostAndPort());
-      cluster.awaitSessions("shop", legacyMaster.sessionCount());
+      cluster.awaitSessionCount("shop", legacyMaster.sessionCount());
     } else if (command.startsWith("ssyncdctl ")) {
       String[] words = command.substring("ssyncdctl ".length()).split(" ", -1);
       cluster.awaitThat(line + " succeeds", () -> isAcceptableExit(member.runCtl(words), words[0]));
@@ -182,12 +182,12 @@ class MigrationTest {
     for (int i = 0; i < 20; i++) {
       addLegacySession("late-" + i, now);
     }
-    cluster.awaitSessions("shop", SESSIONS + 20);
+    cluster.awaitSessionCount("shop", SESSIONS + 20);
     runStep("5. Move the VIP");
     assertThat(cluster.member("lb2").pound("shop").sessions()).hasSize(SESSIONS + 20);
     stopImport();
     runStep("6. Turn lb1 into a member");
-    cluster.awaitSessions("shop", SESSIONS + 20);
+    cluster.awaitSessionCount("shop", SESSIONS + 20);
     assertThat(cluster.runningMembers()).hasSize(3);
   }
 
@@ -199,7 +199,7 @@ class MigrationTest {
     runStep("4. Write the sessions to Pound and the kernel");
     runStep("5. Move the VIP");
     cluster.member("lb2").pound("shop").generateTraffic("since-", 30);
-    cluster.awaitSessions("shop", SESSIONS + 30);
+    cluster.awaitSessionCount("shop", SESSIONS + 30);
     stopImport();
     List<Runbook.Line> back = runbook.commands("7. Roll back");
     back.subList(0, 2).forEach(this::run);

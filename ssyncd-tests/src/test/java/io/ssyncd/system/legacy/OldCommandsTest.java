@@ -57,7 +57,7 @@ class OldCommandsTest {
   @BeforeAll
   static void start() throws Exception {
     String address = Host.createLoopbackHosts(1).get(0).address();
-    if (NetworkNamespace.isPermitted()) {
+    if (NetworkNamespace.isRunningAsRoot()) {
       // Use a network namespace, so that the clear commands do not empty this machine's xt_recent
       // tables.
       kernel = NetworkNamespace.create();

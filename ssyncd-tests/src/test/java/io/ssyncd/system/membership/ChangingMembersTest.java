@@ -39,9 +39,9 @@ class ChangingMembersTest {
             .members("lb1", "lb2", "lb3", "lb4")
             .addFarm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
-      spec.setMemberListInConfigOf(name, FIRST);
+      spec.setMembersListedInConfigFile(name, FIRST);
     }
-    return spec.setMemberListInConfigOf("lb4", "lb4", "lb2");
+    return spec.setMembersListedInConfigFile("lb4", "lb4", "lb2");
   }
 
   private static Optional<JsonNode> warning(DaemonMember member, String code) {
@@ -71,7 +71,7 @@ class ChangingMembersTest {
     try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
       DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
       leader.pound("f1").generateTraffic("client-", 1000);
-      cluster.awaitSessions("f1", 1000);
+      cluster.awaitSessionCount("f1", 1000);
       DaemonMember fourth = cluster.member("lb4").start();
       String text =
           cluster
@@ -87,7 +87,7 @@ class ChangingMembersTest {
       DaemonMember queried = cluster.member("lb1");
       queried.runCtl("member", "add", "lb4", fourth.address()).assertSuccess();
 
-      cluster.awaitSessions("f1", 1000);
+      cluster.awaitSessionCount("f1", 1000);
       for (DaemonMember member : cluster.members()) {
         cluster.awaitThat(
             member.name() + " knows four voters",
@@ -103,7 +103,7 @@ class ChangingMembersTest {
 
       queried.kill();
       queried.start();
-      cluster.awaitSessions("f1", 1000);
+      cluster.awaitSessionCount("f1", 1000);
       assertThat(voters(queried)).containsExactly("lb1", "lb2", "lb3", "lb4");
       assertThat(queried.hasWarning("members-differ")).isTrue();
     }
@@ -144,7 +144,7 @@ class ChangingMembersTest {
     try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
       DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
       leader.pound("f1").generateTraffic("before-", 500);
-      cluster.awaitSessions("f1", 500);
+      cluster.awaitSessionCount("f1", 500);
       DaemonMember dead = cluster.followers().get(0);
       dead.kill();
       leader.pound("f1").generateTraffic("dead-", 500);
@@ -154,7 +154,7 @@ class ChangingMembersTest {
       leader.runCtl("member", "add", dead.name(), dead.address()).assertSuccess();
       dead.start();
       leader.pound("f1").generateTraffic("added-", 500);
-      cluster.awaitSessions("f1", 2000);
+      cluster.awaitSessionCount("f1", 2000);
       cluster.awaitThat(
           "it votes again", () -> voters(leader).equals(List.of("lb1", "lb2", "lb3")));
       cluster.awaitThat("the cluster is healthy", () -> leader.runCtl("status").exitCode() == 0);
@@ -162,7 +162,7 @@ class ChangingMembersTest {
       // other follower is killed.
       cluster.followers().stream().filter(one -> !one.equals(dead)).forEach(DaemonMember::kill);
       leader.pound("f1").generateTraffic("with-it-", 100);
-      cluster.awaitSessions("f1", 2100);
+      cluster.awaitSessionCount("f1", 2100);
     }
   }
 
@@ -171,7 +171,7 @@ class ChangingMembersTest {
     try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
       DaemonMember oldLeader = cluster.startPounds().start(FIRST).awaitLeader();
       oldLeader.pound("f1").generateTraffic("client-", 300);
-      cluster.awaitSessions("f1", 300);
+      cluster.awaitSessionCount("f1", 300);
       DaemonMember queried = cluster.followers().get(0);
       assertInvalidUsageIsRejected(queried, cluster.member("lb4"));
 
@@ -197,7 +197,7 @@ class ChangingMembersTest {
       oldLeader.kill();
       DaemonMember successor = cluster.awaitLeader();
       successor.pound("f1").generateTraffic("after-", 100);
-      cluster.awaitSessions("f1", 400);
+      cluster.awaitSessionCount("f1", 400);
       assertThat(queried.status().orElseThrow().path("term").asText()).isEqualTo(term);
       assertThat(successor.hasWarning("two-nodes")).isTrue();
 

@@ -31,7 +31,7 @@ class LostMajorityTest {
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("before-", 100);
-      cluster.awaitSessions("f1", 100);
+      cluster.awaitSessionCount("f1", 100);
       List<DaemonMember> followers = cluster.followers();
 
       followers.forEach(follower -> follower.daemon().suspend());
@@ -66,7 +66,7 @@ class LostMajorityTest {
         leader.runCtl("switch", "master").assertSuccess();
         assertThat(cluster.awaitLeader()).isSameAs(leader);
       }
-      cluster.awaitSessions("f1", 150);
+      cluster.awaitSessionCount("f1", 150);
       assertThat(leader.runCtl("digest").exitCode()).isZero();
     }
   }

@@ -46,7 +46,7 @@ class OneWayFaultTest {
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     cluster =
         ClusterSpec.inDirectory(dir)

@@ -47,7 +47,7 @@ class PartitionTest {
 
   @BeforeAll
   static void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     cluster =
         ClusterSpec.inDirectory(dir)

@@ -36,7 +36,7 @@ class QuorumTest {
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", 100);
-      cluster.awaitSessions("f1", 100);
+      cluster.awaitSessionCount("f1", 100);
       List<String> sessions = leader.pound("f1").sessions();
       DaemonMember survivor = cluster.followers().get(0);
       DaemonMember other = cluster.followers().get(1);

@@ -26,7 +26,7 @@ class SmallClustersTest {
   @TempDir Path dir;
 
   @Test
-  void survivorOfTwoMemberClusterCanCountAndRestoreSessionsWithoutQuorum() throws IOException {
+  void survivorOfTwoMemberClusterRestoresSessionsWithoutQuorum() throws IOException {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir)
             .members("lb1", "lb2")
@@ -35,7 +35,7 @@ class SmallClustersTest {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       assertThat(leader.hasWarning("two-nodes")).isTrue();
       leader.pound("f1").generateTraffic("client-", 100);
-      cluster.awaitSessions("f1", 100);
+      cluster.awaitSessionCount("f1", 100);
       final List<String> sessions = leader.pound("f1").sessions();
       cluster.awaitThat("two nodes are healthy", () -> leader.runCtl("status").exitCode() == 0);
       DaemonMember survivor = cluster.followers().get(0);
@@ -53,7 +53,7 @@ class SmallClustersTest {
       assertThat(written.path("lastKnown").asBoolean()).isTrue();
       assertThat(survivor.pound("f1").sessions()).isEqualTo(sessions);
       leader.start();
-      cluster.awaitSessions("f1", 100);
+      cluster.awaitSessionCount("f1", 100);
     }
   }
 
@@ -77,13 +77,13 @@ class SmallClustersTest {
       assertThat(members.path("members").path(2).path("witness").asBoolean()).isTrue();
       assertThat(witness.runCtl("switch", "backup").exitCode()).isZero();
       leader.pound("f1").generateTraffic("client-", 50);
-      cluster.awaitSessions("f1", 50);
+      cluster.awaitSessionCount("f1", 50);
 
       leader.kill();
       DaemonMember successor = cluster.awaitLeader();
       assertThat(successor).isNotSameAs(witness);
       assertThat(successor.hasWarning("two-nodes")).isFalse();
-      cluster.awaitSessions("f1", 50);
+      cluster.awaitSessionCount("f1", 50);
     }
   }
 }

@@ -44,7 +44,7 @@ class WipedMemberTest {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       for (int held = 20_000; held <= SESSIONS; held += 20_000) {
         leader.pound("f1").generateTraffic("upto-" + held + "-", 20_000);
-        cluster.awaitSessions("f1", held);
+        cluster.awaitSessionCount("f1", held);
       }
       DaemonMember emptied = cluster.followers().get(0);
       final JsonNode before = cluster.awaitConvergence();
@@ -64,7 +64,7 @@ class WipedMemberTest {
           "{} sessions back in an emptied member {} ms after its start",
           SESSIONS,
           (System.nanoTime() - began) / 1_000_000);
-      assertThat(cluster.awaitSessions("f1", SESSIONS).path("digest"))
+      assertThat(cluster.awaitSessionCount("f1", SESSIONS).path("digest"))
           .isEqualTo(before.path("digest"));
     }
   }
@@ -82,7 +82,7 @@ class WipedMemberTest {
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", SOME);
-      cluster.awaitSessions("f1", SOME);
+      cluster.awaitSessionCount("f1", SOME);
       DaemonMember damaged = cluster.followers().get(0);
       damaged.kill();
       final Path log = deleteLogAndSnapshots(damaged);
@@ -94,9 +94,9 @@ class WipedMemberTest {
 
       ExternalCommand.run(List.of(recoveryCommand.split(" "))).assertSuccess();
       damaged.start();
-      cluster.awaitSessions("f1", SOME);
+      cluster.awaitSessionCount("f1", SOME);
       leader.pound("f1").generateTraffic("after-", SOME);
-      cluster.awaitSessions("f1", 2 * SOME);
+      cluster.awaitSessionCount("f1", 2 * SOME);
       assertThat(leader.runCtl("digest").exitCode()).isZero();
     }
   }
@@ -114,16 +114,16 @@ class WipedMemberTest {
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", SOME);
-      cluster.awaitSessions("f1", SOME);
+      cluster.awaitSessionCount("f1", SOME);
       DaemonMember emptied = cluster.followers().get(0);
       emptied.kill();
       emptied.deleteDataDirectory();
       emptied.start();
-      cluster.awaitSessions("f1", SOME);
+      cluster.awaitSessionCount("f1", SOME);
 
       cluster.followers().stream().filter(one -> one != emptied).forEach(DaemonMember::kill);
       leader.pound("f1").generateTraffic("with-it-", SOME);
-      cluster.awaitSessions("f1", 2 * SOME);
+      cluster.awaitSessionCount("f1", 2 * SOME);
     }
   }
 

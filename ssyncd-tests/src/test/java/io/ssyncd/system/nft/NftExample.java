@@ -37,7 +37,7 @@ final class NftExample {
    */
   static boolean isReady(DaemonMember member) {
     try {
-      return Files.readString(member.trackFile()).strip().equals("100");
+      return Files.readString(member.keepalivedTrackFile()).strip().equals("100");
     } catch (NoSuchFileException e) {
       return false;
     } catch (IOException e) {

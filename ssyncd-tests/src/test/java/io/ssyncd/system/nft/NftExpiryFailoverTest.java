@@ -60,7 +60,7 @@ class NftExpiryFailoverTest {
 
   @Test
   void failoverRoughlyPreservesRemainingTtlOfClients() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     log.info("seed {}", seed);
     try (BalancerNetwork network = BalancerNetwork.of(3);
         L4Farm farm = L4Farm.create(network.namespaces().subList(0, 2));

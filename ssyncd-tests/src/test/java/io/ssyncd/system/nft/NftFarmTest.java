@@ -51,7 +51,7 @@ class NftFarmTest {
 
   @BeforeEach
   void createFarm() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     log.info("seed {}", seed);
     network = BalancerNetwork.of(3);
     farm = L4Farm.create(network.namespaces().subList(0, 2));

@@ -45,7 +45,7 @@ class NftOperatorTest {
 
   @BeforeAll
   static void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     for (NetworkNamespace balancer : network.namespaces()) {
       L4Farm.loadNftRules(balancer, NftExample.RULES);

@@ -29,7 +29,7 @@ class PackageTest {
 
   @BeforeAll
   static void bootstrapDebian() throws IOException {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes a Debian");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes a Debian");
     assumeTrue(ExternalCommand.find("mmdebstrap").isPresent(), "there is an mmdebstrap");
     dir = Files.createTempDirectory("debian");
     bare = List.of(DebianHost.bootstrapBaseLayer(dir.resolve("bare")));

@@ -55,7 +55,7 @@ class FloodedClusterTest {
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", SESSIONS);
-      cluster.awaitSessions("f1", SESSIONS);
+      cluster.awaitSessionCount("f1", SESSIONS);
       DaemonMember restarted = cluster.followers().get(0);
       try (ConnectionFlood flood =
           ConnectionFlood.start(cluster.members(), ELSEWHERE, tls ? TLS : PLAIN)) {
@@ -67,7 +67,7 @@ class FloodedClusterTest {
         restarted.start();
         cluster.awaitThat("it answers", () -> restarted.status().isPresent());
         Duration up = Duration.ofNanos(System.nanoTime() - began);
-        cluster.awaitSessions("f1", 2 * SESSIONS);
+        cluster.awaitSessionCount("f1", 2 * SESSIONS);
         cluster.awaitThat(
             "all are in sync",
             () ->

@@ -36,7 +36,7 @@ class KeyFileTest {
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", SESSIONS);
-      cluster.awaitSessions("f1", SESSIONS);
+      cluster.awaitSessionCount("f1", SESSIONS);
 
       List<DaemonMember> order = new ArrayList<>(cluster.followers());
       order.add(leader);
@@ -51,9 +51,9 @@ class KeyFileTest {
       }
 
       DaemonMember next = cluster.awaitLeader();
-      cluster.awaitSessions("f1", SESSIONS);
+      cluster.awaitSessionCount("f1", SESSIONS);
       next.pound("f1").generateTraffic("after-", SESSIONS);
-      cluster.awaitSessions("f1", 2 * SESSIONS);
+      cluster.awaitSessionCount("f1", 2 * SESSIONS);
 
       Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
       assertThat(checkConfig(next).stderr())
@@ -73,7 +73,7 @@ class KeyFileTest {
   private static ExternalCommand.Result checkConfig(DaemonMember member) {
     return ExternalCommand.run(
         List.of(
-            Distribution.currentBuild().ssyncd().toString(),
+            Distribution.currentBuild().ssyncdPath().toString(),
             "--check",
             "--config",
             member.config().toString()));

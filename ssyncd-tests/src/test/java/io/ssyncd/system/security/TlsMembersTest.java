@@ -36,10 +36,10 @@ class TlsMembersTest {
         ClusterSpec.inDirectory(dir)
             .enableTls()
             .members("lb1", "lb2", "lb3", "lb4")
-            .setMemberListInConfigOf("lb4", "lb4", "lb2")
+            .setMembersListedInConfigFile("lb4", "lb4", "lb2")
             .addFarm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
-      spec.setMemberListInConfigOf(name, FIRST);
+      spec.setMembersListedInConfigFile(name, FIRST);
     }
     try (DaemonCluster cluster = spec.build()) {
       for (String end : List.of(".crt", ".key")) {
@@ -49,13 +49,13 @@ class TlsMembersTest {
       }
       DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
       leader.pound("f1").generateTraffic("client-", SESSIONS);
-      cluster.awaitSessions("f1", SESSIONS);
+      cluster.awaitSessionCount("f1", SESSIONS);
 
       DaemonMember fourth = cluster.member("lb4");
       issueCertificate(fourth);
       leader.runCtl("member", "add", "lb4", fourth.address()).assertSuccess();
       fourth.start();
-      cluster.awaitSessions("f1", SESSIONS);
+      cluster.awaitSessionCount("f1", SESSIONS);
       cluster.awaitThat("four vote", () -> countReachableVoters(leader) == 4);
 
       DaemonMember dead =
@@ -68,7 +68,7 @@ class TlsMembersTest {
       dead.start();
       cluster.awaitThat("four vote again", () -> countReachableVoters(leader) == 4);
       leader.pound("f1").generateTraffic("after-", 100);
-      cluster.awaitSessions("f1", SESSIONS + 100);
+      cluster.awaitSessionCount("f1", SESSIONS + 100);
       assertThat(leader.runCtl("digest").exitCode()).isZero();
     }
   }
@@ -89,7 +89,7 @@ class TlsMembersTest {
     Path made = dir.resolve("made-for-" + member.name());
     ExternalCommand.run(
             List.of(
-                Distribution.currentBuild().ssyncd().toString(),
+                Distribution.currentBuild().ssyncdPath().toString(),
                 "tls",
                 "member",
                 member.name(),

@@ -40,7 +40,7 @@ class TlsTest {
       cluster.startPounds().start();
       DaemonMember leader = cluster.awaitLeader();
       leader.pound("f1").generateTraffic("client-", SESSIONS);
-      cluster.awaitSessions("f1", SESSIONS);
+      cluster.awaitSessionCount("f1", SESSIONS);
       assertThat(leader.runCtl("health").exitCode()).isZero();
       List<String> before = leader.pound("f1").sessions();
 
@@ -92,7 +92,7 @@ class TlsTest {
             member
                 .readDaemonLog()
                 .contains("renewed certificate of ssyncd://test/" + member.name()));
-    assertThat(cluster.awaitSessions("f1", SESSIONS)).isNotNull();
+    assertThat(cluster.awaitSessionCount("f1", SESSIONS)).isNotNull();
   }
 
   @Test
@@ -171,7 +171,7 @@ class TlsTest {
 
   private static ExternalCommand.Result runTlsCommand(String... arguments) {
     List<String> command =
-        new ArrayList<>(List.of(Distribution.currentBuild().ssyncd().toString(), "tls"));
+        new ArrayList<>(List.of(Distribution.currentBuild().ssyncdPath().toString(), "tls"));
     command.addAll(List.of(arguments));
     return ExternalCommand.run(command);
   }

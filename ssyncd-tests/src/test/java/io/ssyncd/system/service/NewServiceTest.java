@@ -26,7 +26,7 @@ class NewServiceTest {
    * class name then becomes a program argument.
    */
   private static String pluginJavaOptions() throws Exception {
-    Path lib = Distribution.currentBuild().ssyncdctl().resolveSibling("../lib").normalize();
+    Path lib = Distribution.currentBuild().ssyncdctlPath().resolveSibling("../lib").normalize();
     Path tests =
         Path.of(NamesDaemon.class.getProtectionDomain().getCodeSource().getLocation().toURI());
     return "-cp " + lib + "/*:" + tests + " " + NamesDaemon.class.getName();

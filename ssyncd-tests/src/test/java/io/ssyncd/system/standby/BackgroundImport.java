@@ -37,7 +37,7 @@ public final class BackgroundImport implements AutoCloseable {
 
   public static BackgroundImport start(DaemonMember on, String master) {
     List<String> command = new ArrayList<>(on.host().commandPrefix());
-    command.add(Distribution.currentBuild().ssyncdctl().toString());
+    command.add(Distribution.currentBuild().ssyncdctlPath().toString());
     command.addAll(
         List.of("--socket", on.controlSocket().toString(), "import", master, "--follow"));
     try {

@@ -60,7 +60,7 @@ class FarBehindTest {
             .build();
     leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("before-", BEFORE);
-    cluster.awaitSessions("f1", BEFORE);
+    cluster.awaitSessionCount("f1", BEFORE);
     held = BEFORE;
     laggingMember = cluster.followers().get(0);
     laggingMember.kill();
@@ -80,7 +80,7 @@ class FarBehindTest {
   private boolean addTrafficAndCheckLogsCompacted() {
     leader.pound("f1").generateTraffic("upto-" + held + "-", AT_ONCE);
     held += AT_ONCE;
-    cluster.awaitSessions("f1", held);
+    cluster.awaitSessionCount("f1", held);
     return cluster.runningMembers().stream()
         .allMatch(
             one ->
@@ -119,12 +119,12 @@ class FarBehindTest {
   }
 
   private void assertCaughtUpFromSnapshot() {
-    cluster.awaitSessions("f1", held);
+    cluster.awaitSessionCount("f1", held);
     assertThat(leader.runCtl("digest").exitCode()).isZero();
     assertThat(newestSnapshotIndex(laggingMember)).as("it was sent a snapshot").isPresent();
     leader.pound("f1").generateTraffic("after-" + held + "-", 100);
     held += 100;
-    cluster.awaitSessions("f1", held);
+    cluster.awaitSessionCount("f1", held);
   }
 
   @Test
@@ -160,7 +160,7 @@ class FarBehindTest {
     DaemonMember successor = cluster.awaitLeader();
     leader.start();
     leader = successor;
-    cluster.awaitSessions("f1", held);
+    cluster.awaitSessionCount("f1", held);
     assertCaughtUpFromSnapshot();
   }
 

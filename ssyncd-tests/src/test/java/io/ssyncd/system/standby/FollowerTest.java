@@ -47,12 +47,12 @@ class FollowerTest {
     follower.kill();
 
     leader.pound("f1").generateTraffic("while-down-", SESSIONS);
-    cluster.awaitSessions("f1", before + SESSIONS);
+    cluster.awaitSessionCount("f1", before + SESSIONS);
     cluster.awaitThat(
         "status says that a member is away", () -> leader.runCtl("status").exitCode() == 1);
     follower.start();
 
-    cluster.awaitSessions("f1", before + SESSIONS);
+    cluster.awaitSessionCount("f1", before + SESSIONS);
     cluster.awaitThat("the cluster is healthy", () -> leader.runCtl("status").exitCode() == 0);
   }
 
@@ -61,7 +61,7 @@ class FollowerTest {
     DaemonMember follower = cluster.followers().get(1);
     int held = leader.pound("f1").sessions().size();
     leader.pound("f1").generateTraffic("restart-", 100);
-    cluster.awaitSessions("f1", held + 100);
+    cluster.awaitSessionCount("f1", held + 100);
     JsonNode before = cluster.awaitConvergence();
 
     assertThat(follower.stop()).as("a JVM that was told to end").isEqualTo(143);
@@ -79,7 +79,7 @@ class FollowerTest {
     DaemonMember follower = cluster.followers().get(0);
     leader.pound("f1").generateTraffic("write-", 500);
     int all = leader.pound("f1").sessions().size();
-    cluster.awaitSessions("f1", all);
+    cluster.awaitSessionCount("f1", all);
 
     var result = follower.runCtl("write", "http").assertSuccess();
 

@@ -48,7 +48,7 @@ class KernelTablesTest {
 
   @BeforeAll
   static void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     for (NetworkNamespace balancer : network.namespaces()) {
       balancer.createRecentTable("T4", false);
@@ -94,8 +94,8 @@ class KernelTablesTest {
     NetworkNamespace kernel = network.namespaceOf(leader);
     kernel.addLoopbackAddress("198.51.100.7");
     kernel.addLoopbackAddress("2001:db8::7");
-    kernel.sendPackets("198.51.100.7", 2);
-    kernel.sendPackets("2001:db8::7", 1);
+    kernel.sendUdpPacketsToSelf("198.51.100.7", 2);
+    kernel.sendUdpPacketsToSelf("2001:db8::7", 1);
     for (int i = 1; i <= MANY; i++) {
       Files.writeString(kernel.recentTablesDirectory().resolve("T4"), "+203.0.113." + i);
     }
@@ -138,7 +138,7 @@ class KernelTablesTest {
    * unreplicated entry.
    */
   @Test
-  void writeCommandRestoresMissingKernelEntryOnFollowerExceptInDryRun() throws Exception {
+  void writeCommandRestoresEntryMissingFromFollowersKernel() throws Exception {
     for (int i = 1; i <= MANY; i++) {
       Files.writeString(
           network.namespaceOf(leader).recentTablesDirectory().resolve("T4"),
@@ -185,7 +185,7 @@ class KernelTablesTest {
   /** Runs last, because its extra table would record the packets of the other tests. */
   @Test
   @Order(Integer.MAX_VALUE)
-  void writeReportsMissingKernelTableAndWritesTheOtherTables() throws Exception {
+  void writeCommandReportsMissingKernelTableAndWritesTheOthers() throws Exception {
     DaemonMember follower = cluster.followers().get(0);
     network.namespaceOf(leader).createRecentTable("OnlyHere", false);
     Files.writeString(
@@ -215,7 +215,7 @@ class KernelTablesTest {
   void xtRecentHitCountsDoNotReappearAfterClearCommand(boolean onTheLeader) throws Exception {
     NetworkNamespace kernel = network.namespaceOf(leader);
     kernel.addLoopbackAddress("198.51.100.7");
-    kernel.sendPackets("198.51.100.7", 5);
+    kernel.sendUdpPacketsToSelf("198.51.100.7", 5);
     cluster.awaitRecordCount("recent", "T4", 1);
     DaemonMember follower = cluster.followers().get(0);
     follower.runCtl("write", "recent").assertSuccess();
@@ -233,7 +233,7 @@ class KernelTablesTest {
                 .allMatch(balancer -> addresses(balancer, "T4").isEmpty()));
     cluster.awaitRecordCount("recent", "T4", 0);
 
-    kernel.sendPackets("198.51.100.7", 1);
+    kernel.sendUdpPacketsToSelf("198.51.100.7", 1);
     cluster.awaitRecordCount("recent", "T4", 1);
     assertThat(hitCount(follower)).isEqualTo(1);
 

@@ -52,7 +52,7 @@ class PoundStandbySyncSystemTest {
       followerWithTraffic.pound("f1").generateTraffic("astray-", FOLLOWER_SESSIONS);
       leader.pound("f1").generateTraffic("more-", MORE);
       int all = FIRST + FOLLOWER_SESSIONS + MORE;
-      cluster.awaitSessions("f1", all);
+      cluster.awaitSessionCount("f1", all);
       for (DaemonMember member : cluster.members()) {
         cluster.awaitThat("every Pound has all", () -> member.pound("f1").sessionCount() >= all);
       }
@@ -80,7 +80,7 @@ class PoundStandbySyncSystemTest {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       DaemonMember idle = cluster.followers().get(0);
       leader.pound("f1").generateTraffic("first-", FIRST);
-      cluster.awaitSessions("f1", FIRST);
+      cluster.awaitSessionCount("f1", FIRST);
       cluster.awaitThat("an idle Pound has them", () -> idle.pound("f1").sessionCount() >= FIRST);
       cluster.awaitThat(
           "that is known", () -> standbySyncStatus(idle).path("lagEntries").asInt(-1) == 0);

@@ -42,7 +42,7 @@ class RecentStandbySyncSystemTest {
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     for (NetworkNamespace balancer : network.namespaces()) {
       balancer.createRecentTable("T4", false);
@@ -73,7 +73,7 @@ class RecentStandbySyncSystemTest {
   void followersKeepKernelTablesCurrentSoFailoverNeedsNoWrites() throws Exception {
     NetworkNamespace kernel = network.namespaceOf(leader);
     kernel.addLoopbackAddress("198.51.100.7");
-    kernel.sendPackets("198.51.100.7", 2);
+    kernel.sendUdpPacketsToSelf("198.51.100.7", 2);
     for (int i = 1; i <= MANY; i++) {
       writeToRecentTable(kernel, "+203.0.113." + i);
     }

@@ -42,12 +42,12 @@ class ManySessionsTest {
       DaemonMember node = cluster.startPounds().start().awaitLeader();
       for (int held = STEP; held <= SESSIONS; held += STEP) {
         node.pound("f1").generateTraffic("upto-" + held + "-", STEP);
-        cluster.awaitSessions("f1", held);
+        cluster.awaitSessionCount("f1", held);
       }
       log.info("{} sessions: {} MB resident", SESSIONS, node.daemon().residentKb() / 1000);
       node.stop();
       node.start();
-      cluster.awaitSessions("f1", SESSIONS);
+      cluster.awaitSessionCount("f1", SESSIONS);
       assertThat(node.isAlive()).isTrue();
     }
   }

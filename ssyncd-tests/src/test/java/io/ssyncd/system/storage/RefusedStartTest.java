@@ -58,7 +58,7 @@ class RefusedStartTest {
     ExternalCommand.Result check =
         ExternalCommand.run(
             List.of(
-                Distribution.currentBuild().ssyncd().toString(),
+                Distribution.currentBuild().ssyncdPath().toString(),
                 "--check",
                 "--config",
                 member.config().toString()));

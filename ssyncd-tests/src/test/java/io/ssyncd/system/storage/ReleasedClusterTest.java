@@ -60,8 +60,8 @@ class ReleasedClusterTest {
   @TempDir Path dir;
 
   @Test
-  void startsOnFirstReleaseDataAndRestoresItsSavedSnapshot() throws Exception {
-    assumeTrue(NetworkNamespace.isPermitted(), "network namespaces require root");
+  void loadsDataDirectoryAndSnapshotFileWrittenByTheFirstRelease() throws Exception {
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "network namespaces require root");
     ReleasedDataArchive released = ReleasedDataArchive.unpack(Releases.FIRST, dir);
     JsonNode held = released.expected().path("sessions");
     try (NetworkNamespace network = NetworkNamespace.create();
@@ -71,10 +71,10 @@ class ReleasedClusterTest {
       assertThat(cluster.awaitConvergence().path("sessions")).isEqualTo(held);
       leader.runCtl("digest").assertSuccess();
       leader.pound("extra").generateTraffic("today-", 10);
-      cluster.awaitSessions("extra", 10);
+      cluster.awaitSessionCount("extra", 10);
 
       leader.runCtl("snapshot", "restore", released.savedTable().toString()).assertSuccess();
-      JsonNode restored = cluster.awaitSessions("f1", 700);
+      JsonNode restored = cluster.awaitSessionCount("f1", 700);
       assertThat(restored.path("sessions").path("recent")).isEqualTo(held.path("recent"));
     }
   }
@@ -103,7 +103,7 @@ class ReleasedClusterTest {
       // Clear all records first, because a restore keeps records that were used after the snapshot
       // was saved.
       for (RecordStore store : testbed.recordStores()) {
-        TestbedRequests.sendExpectingSuccess(leader, newRequest("clear").put("kind", store.kind()));
+        TestbedRequests.sendExpectingSuccess(leader, newRequest("clear").put("kind", store.recordKind()));
       }
       leader
           .runCtl("snapshot", "restore", released.savedTable().toString(), "--yes")
@@ -136,8 +136,8 @@ class ReleasedClusterTest {
     for (DaemonMember member : testbed.cluster().members()) {
       for (RecordStore store : testbed.recordStores()) {
         List<JsonNode> records = ofKind(expected, store);
-        assertThat(TestbedRequests.records(member, store.kind()))
-            .as("%s records on %s", store.kind(), member.name())
+        assertThat(TestbedRequests.records(member, store.recordKind()))
+            .as("%s records on %s", store.recordKind(), member.name())
             .map(item -> withFieldsOf(records, item))
             .containsExactlyInAnyOrderElementsOf(records);
       }
@@ -148,7 +148,7 @@ class ReleasedClusterTest {
       ReleaseTestbed testbed, DaemonMember leader, JsonNode expected) {
     for (RecordStore store : testbed.recordStores()) {
       assertThat(store.readLocalRecords(leader))
-          .as("%s records that the leader %s wrote", store.kind(), leader.name())
+          .as("%s records that the leader %s wrote", store.recordKind(), leader.name())
           .containsExactlyInAnyOrderElementsOf(
               ofKind(expected, store).stream().map(store::formatRecord).toList());
     }
@@ -163,7 +163,7 @@ class ReleasedClusterTest {
     testbed.awaitDatasetSnapshotReplicated(leader, newest);
     assertThat(TreeListing.of(testbed.datasetDirectory(leader))).isEqualTo(trees.get(newest));
     for (DaemonMember member : testbed.cluster().members()) {
-      JsonNode status = TestbedRequests.datasetStatus(member);
+      JsonNode status = TestbedRequests.fetchDatasetStatus(member);
       assertThat(status.path("generations"))
           .as("catalogue on %s", member.name())
           .map(generation -> withFieldsOf(generations, generation))
@@ -197,7 +197,7 @@ class ReleasedClusterTest {
     JsonNode live = versions.get(0).path("number");
     assertLiveFiles(testbed, live.asLong(), trees.get(live.asText()));
     for (DaemonMember member : testbed.cluster().members()) {
-      assertThat(TestbedRequests.fileVersions(member))
+      assertThat(TestbedRequests.fetchFileSetVersions(member))
           .as("file history on %s", member.name())
           .map(version -> withFieldsOf(versions, version))
           .isEqualTo(versions);
@@ -217,7 +217,7 @@ class ReleasedClusterTest {
 
   private static void assertLiveFiles(
       ReleaseTestbed testbed, long version, Map<String, String> tree) {
-    testbed.awaitFileVersion(version);
+    testbed.awaitFileSetVersionInstalled(version);
     for (DaemonMember member : testbed.cluster().members()) {
       assertThat(TreeListing.of(testbed.fileSetDirectory(member)))
           .as("files of version %d on %s", version, member.name())
@@ -237,9 +237,9 @@ class ReleasedClusterTest {
   private static List<JsonNode> ofKind(JsonNode records, RecordStore store) {
     List<JsonNode> ofKind =
         list(records).stream()
-            .filter(item -> item.path("kind").asText().equals(store.kind()))
+            .filter(item -> item.path("kind").asText().equals(store.recordKind()))
             .toList();
-    assertThat(ofKind).as("recorded %s records", store.kind()).isNotEmpty();
+    assertThat(ofKind).as("recorded %s records", store.recordKind()).isNotEmpty();
     return ofKind;
   }
 

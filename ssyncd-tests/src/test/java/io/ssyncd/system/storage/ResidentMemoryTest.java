@@ -34,7 +34,7 @@ class ResidentMemoryTest {
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", SESSIONS);
-      cluster.awaitSessions("f1", SESSIONS);
+      cluster.awaitSessionCount("f1", SESSIONS);
       DaemonMember follower = cluster.followers().get(0);
       follower.runCtl("write", "http").assertSuccess();
       assertThat(follower.pound("f1").sessions()).hasSize(SESSIONS);

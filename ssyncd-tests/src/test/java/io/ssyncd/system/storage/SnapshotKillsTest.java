@@ -53,7 +53,7 @@ class SnapshotKillsTest {
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     for (int held = 10_000; held <= SESSIONS; held += 10_000) {
       leader.pound("f1").generateTraffic("upto-" + held + "-", 10_000);
-      cluster.awaitSessions("f1", held);
+      cluster.awaitSessionCount("f1", held);
     }
   }
 
@@ -71,7 +71,7 @@ class SnapshotKillsTest {
     assertThat(by.runCtl("snapshot", "restore", file.toString()).assertSuccess().stderr())
         .contains("restored " + SESSIONS + " HTTP sessions");
     cluster.awaitLeader();
-    cluster.awaitSessions("f1", SESSIONS);
+    cluster.awaitSessionCount("f1", SESSIONS);
   }
 
   /**
@@ -105,7 +105,7 @@ class SnapshotKillsTest {
   }
 
   @Test
-  void interruptedSaveLeavesTheOldFileOrACompleteNewFile() {
+  void interruptedSnapshotSaveLeavesTheOldFileOrACompleteNewOne() {
     Path existingFile = dir.resolve("kept.saved");
     cluster.followers().get(0).runCtl("snapshot", "save", existingFile.toString()).assertSuccess();
     int interruptedCount = 0;
@@ -124,7 +124,7 @@ class SnapshotKillsTest {
               ? 1
               : 0;
       by.start();
-      cluster.awaitSessions("f1", SESSIONS);
+      cluster.awaitSessionCount("f1", SESSIONS);
       assertThat(existingFile).exists();
       if (Files.exists(target)) {
         assertRestorable(target);
@@ -134,7 +134,7 @@ class SnapshotKillsTest {
   }
 
   @Test
-  void interruptedRestoreLeavesThePreviousOrTheSavedState() {
+  void interruptedSnapshotRestoreAppliesFullyOrNotAtAll() {
     Path file = dir.resolve("restored.saved");
     cluster.followers().get(1).runCtl("snapshot", "save", file.toString()).assertSuccess();
     int interruptedCount = 0;
@@ -152,7 +152,7 @@ class SnapshotKillsTest {
       interruptedCount += broken ? 1 : 0;
       by.start();
       DaemonMember leader = cluster.awaitLeader();
-      cluster.awaitSessions("f1", SESSIONS);
+      cluster.awaitSessionCount("f1", SESSIONS);
       if (leader.hasWarning("restore-unfinished")) {
         assertThat(broken).isTrue();
         leader.runCtl("snapshot", "abandon").assertSuccess();

@@ -45,13 +45,13 @@ public final class ConfiguredRecordKinds {
    * Returns the farm, table or map named in the request, or null if the request covers all records
    * of its kind.
    */
-  public @Nullable Scope parseScope(ObjectNode request) {
+  public @Nullable Scope parseOptionalFarmOrTable(ObjectNode request) {
     return request.hasNonNull("scope")
         ? new Scope(parseKind(request), request.path("scope").asText())
         : null;
   }
 
-  public Feed parseFeed(ObjectNode request) {
+  public Feed parseFarmOrRecordKind(ObjectNode request) {
     Kind kind = parseKind(request);
     return new Feed(kind, kind.isProxy() ? request.path("scope").asText() : Feed.ALL_TABLES);
   }

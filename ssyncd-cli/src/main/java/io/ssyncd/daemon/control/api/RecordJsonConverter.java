@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
  * client must go through {@link SecretRedactor}. The JSON field {@code name} holds an alias that is
  * safe to show in place of a secret key.
  *
- * @param localView looks up a replicated record's service and backend in this host's pound.cfg
+ * @param localConfigLookup looks up a replicated record's service and backend in this host's pound.cfg
  */
-public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords localView) {
+public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords localConfigLookup) {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
   public static RecordJsonConverter forNode(SyncNode node) {
@@ -46,7 +46,7 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
    */
   ObjectNode keyToJson(SessionKey key) {
     ObjectNode item = JSON.objectNode().put("kind", key.kind().word());
-    putFields(serviceFields(key), item.put("scope", key.scopeName()));
+    putFields(poundServiceFields(key), item.put("scope", key.scopeName()));
     putFields(recordIdentifierFields(key), item);
     return item.has("key") ? item.put("name", keyAlias(key)) : item;
   }
@@ -65,7 +65,7 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
    * whether the key refers to its Pound service by name or by position in pound.cfg.
    */
   public String keyAlias(SessionKey key) {
-    return KeyName.of(localView.here(key).orElse(key));
+    return KeyName.of(localConfigLookup.here(key).orElse(key));
   }
 
   /**
@@ -73,8 +73,8 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
    * is configured in the local proxy, the fields come from that configuration. Otherwise they come
    * from the replicated record.
    */
-  public Fields serviceFields(SessionKey key) {
-    Fields localFields = localView.part(key);
+  public Fields poundServiceFields(SessionKey key) {
+    Fields localFields = localConfigLookup.part(key);
     return localFields.isEmpty() ? serviceFieldsFromReplicatedState(key) : localFields;
   }
 
@@ -93,7 +93,7 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
    * record.
    */
   public Fields backendFields(SessionRecord record) {
-    Fields localFields = localView.target(record);
+    Fields localFields = localConfigLookup.target(record);
     return localFields.isEmpty() ? backendFieldsFromReplicatedState(record) : localFields;
   }
 

@@ -150,11 +150,11 @@ public final class SecretRedactor {
 
   /**
    * Returns whether this session matches a search. A secret session key never matches for a client
-   * that may not see it. In that case, the skip is remembered for {@link #hasSkippedSecrets}.
+   * that may not see it. In that case, the skip is remembered for {@link #didSearchSkipSecretKeys}.
    *
    * @param searchTextEqualsKey whether the search text equals the session key
    */
-  public boolean checkMatchAndNoteSkippedSecretKey(SessionKey key, boolean searchTextEqualsKey) {
+  public boolean matchesUnlessSkippedAsSecret(SessionKey key, boolean searchTextEqualsKey) {
     // Set "skipped" for any key that the client may not see, whether or not the key matches. The
     // flag adds a "secret keys were skipped" notice to the response. If only matching keys set the
     // flag, the notice would confirm a correct guess.
@@ -166,7 +166,7 @@ public final class SecretRedactor {
   }
 
   /** Returns whether a search skipped secret keys because the client lacks permission. */
-  public boolean hasSkippedSecrets() {
+  public boolean didSearchSkipSecretKeys() {
     return skipped;
   }
 

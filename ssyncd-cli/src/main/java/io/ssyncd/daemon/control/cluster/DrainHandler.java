@@ -52,7 +52,7 @@ public final class DrainHandler implements ControlHandler {
     if (obstacle.isEmpty()) {
       try {
         successor = handOver.handOverAndAwaitSuccessor(reply);
-        obstacle = Optional.ofNullable(handOver.refusalReasonOverriddenByForce());
+        obstacle = Optional.ofNullable(handOver.readinessProblemIgnoredByForce());
       } catch (LogUnavailableException e) {
         if (!force) {
           throw e;

@@ -44,8 +44,8 @@ public final class LeadershipSwitchHandler implements ControlHandler {
           throw new IllegalArgumentException("specify the role to switch to: master or backup");
     }
     ObjectNode result = JsonNodeFactory.instance.objectNode();
-    if (handOver.refusalReasonOverriddenByForce() != null) {
-      result.put("forced", handOver.refusalReasonOverriddenByForce());
+    if (handOver.readinessProblemIgnoredByForce() != null) {
+      result.put("forced", handOver.readinessProblemIgnoredByForce());
     }
     reply.sendResult(ExitCode.OK, result);
   }

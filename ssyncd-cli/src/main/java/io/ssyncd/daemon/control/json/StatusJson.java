@@ -48,7 +48,7 @@ public final class StatusJson {
     ArrayNode sources = node.putArray("sources");
     for (FeedStatus feed : status.feeds()) {
       sinks.add(localWriteStatusToJson(feed));
-      sources.add(localReadStatusToJson(feed));
+      sources.add(ingestStatusToJson(feed));
     }
     ArrayNode queues = node.putArray("queues");
     for (NodeStatus.QueueStatus queue : status.queues()) {
@@ -89,7 +89,7 @@ public final class StatusJson {
   }
 
   /** Returns the output of {@code members -o json}, which is the member list of the status. */
-  public static ObjectNode membersJson(NodeStatus status) {
+  public static ObjectNode memberListJson(NodeStatus status) {
     ObjectNode node = JSON.objectNode();
     node.put("version", 1);
     ArrayNode members = node.putArray("members");
@@ -139,22 +139,22 @@ public final class StatusJson {
     node.put("writes", sink.writes());
     node.put("failures", sink.failures());
     ArrayNode reports = node.putArray("lastReport");
-    sink.lastReports().forEach(report -> reports.add(WriteJson.scopeJson(report)));
+    sink.lastReports().forEach(report -> reports.add(WriteJson.farmOrTableReportJson(report)));
     return node;
   }
 
-  private static ObjectNode localReadStatusToJson(FeedStatus feed) {
+  private static ObjectNode ingestStatusToJson(FeedStatus status) {
     ObjectNode node = JSON.objectNode();
-    node.put("kind", feed.feed().kind().word());
-    node.put("scope", feed.feed().name());
-    node.put("started", feed.started());
-    node.put("ingesting", feed.ingesting());
-    node.put("connected", feed.connected());
-    node.put("events", feed.events());
-    node.put("malformed", feed.malformed());
-    node.put("notAdopted", feed.notAdopted());
+    node.put("kind", status.feed().kind().word());
+    node.put("scope", status.feed().name());
+    node.put("started", status.started());
+    node.put("ingesting", status.ingesting());
+    node.put("connected", status.connected());
+    node.put("events", status.events());
+    node.put("malformed", status.malformed());
+    node.put("notAdopted", status.notAdopted());
     ObjectNode metrics = node.putObject("figures");
-    feed.figures().forEach(metric -> metrics.put(metric.name(), metric.value()));
+    status.figures().forEach(metric -> metrics.put(metric.name(), metric.value()));
     return node;
   }
 }

@@ -26,7 +26,7 @@ public final class WriteJson {
     node.put("epoch", report.epoch());
     node.put("durationMs", report.durationMs());
     ArrayNode scopes = node.putArray("scopes");
-    report.scopes().forEach(scope -> scopes.add(scopeJson(scope)));
+    report.scopes().forEach(scope -> scopes.add(farmOrTableReportJson(scope)));
     ArrayNode errors = node.putArray("errors");
     report.errors().forEach(errors::add);
     ObjectNode errorsByKind = node.putObject("errorsByKind");
@@ -45,7 +45,7 @@ public final class WriteJson {
     };
   }
 
-  static ObjectNode scopeJson(ScopeReport report) {
+  static ObjectNode farmOrTableReportJson(ScopeReport report) {
     ObjectNode node = JSON.objectNode();
     node.put("kind", report.scope().kind().word());
     node.put("scope", report.scope().name());

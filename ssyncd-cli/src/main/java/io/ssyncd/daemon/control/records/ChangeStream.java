@@ -85,7 +85,7 @@ final class ChangeStream implements TableListener {
       return new QueuedStateChange(logIndex, entry, /* isSnapshotRestore= */ false);
     }
 
-    static QueuedStateChange ofSnapshot(long index) {
+    static QueuedStateChange ofSnapshotRestore(long index) {
       return new QueuedStateChange(index, null, /* isSnapshotRestore= */ true);
     }
 
@@ -105,7 +105,7 @@ final class ChangeStream implements TableListener {
 
   @Override
   public void restored(long index) {
-    enqueue(QueuedStateChange.ofSnapshot(index));
+    enqueue(QueuedStateChange.ofSnapshotRestore(index));
   }
 
   private void enqueue(QueuedStateChange change) {
@@ -155,7 +155,7 @@ final class ChangeStream implements TableListener {
         depth.addAndGet(-next.weightTowardsQueueLimit());
         sendMatchingChanges(next, reply);
       }
-      if (redactor.hasSkippedSecrets() && !skipReported) {
+      if (redactor.didSearchSkipSecretKeys() && !skipReported) {
         reply.sendItem(
             redactor.addSecretsSkippedFlagIfNeeded(JSON.objectNode().put("index", last)));
         skipReported = true;
@@ -184,7 +184,7 @@ final class ChangeStream implements TableListener {
 
   private List<ObjectNode> toJsonItems(QueuedStateChange queuedChange) {
     if (queuedChange.isSnapshotRestore()) {
-      return filter.matchesOperationAffectingAllRecords("restored")
+      return filter.matchesChangeToAllRecords("restored")
           ? List.of(newChangeItem("restored"))
           : List.of();
     }
@@ -224,12 +224,12 @@ final class ChangeStream implements TableListener {
     return clearOperationToJson(change.scope().kind(), change.scope().name());
   }
 
-  private Stream<ObjectNode> clearOperationToJson(Kind kind, @Nullable String scope) {
-    if (!filter.matchesBulkChange("clear", kind, scope)) {
+  private Stream<ObjectNode> clearOperationToJson(Kind kind, @Nullable String farmOrTableName) {
+    if (!filter.matchesBulkChange("clear", kind, farmOrTableName)) {
       return Stream.empty();
     }
     ObjectNode node = newChangeItem("clear").put("kind", kind.word());
-    return Stream.of(scope == null ? node : node.put("scope", scope));
+    return Stream.of(farmOrTableName == null ? node : node.put("scope", farmOrTableName));
   }
 
   private static ObjectNode newChangeItem(String operation) {

@@ -32,7 +32,7 @@ public final class ClearHandler implements ControlHandler {
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     ConfiguredRecordKinds kinds = new ConfiguredRecordKinds(node.kinds());
     Kind kind = kinds.parseKind(request);
-    Scope scope = kinds.parseScope(request);
+    Scope scope = kinds.parseOptionalFarmOrTable(request);
     boolean absentFromCluster =
         !kind.isProxy() && scope != null && !node.table().counts().containsKey(scope);
     SortedMap<Scope, Integer> cleared = ClusterRequestWaiter.await(node.clear(kind, scope));

@@ -82,11 +82,11 @@ public final class FindAndHistoryHandlers {
    * Returns the exit code of a search. If nothing was found but secret session keys were excluded
    * from the search, the code is "no permission" instead of "not found".
    */
-  private static int exitCode(List<?> found, SecretRedactor redactor) {
-    if (!found.isEmpty()) {
+  private static int exitCode(List<?> matches, SecretRedactor redactor) {
+    if (!matches.isEmpty()) {
       return ExitCode.OK;
     }
-    return redactor.hasSkippedSecrets() ? ExitCode.NO_PERMISSION : ExitCode.NOT_FOUND;
+    return redactor.didSearchSkipSecretKeys() ? ExitCode.NO_PERMISSION : ExitCode.NOT_FOUND;
   }
 
   /**

@@ -70,7 +70,7 @@ public final class PairModeWriteHandler implements ControlHandler {
       report = node.write(toRequestUsingLocalReplica(writeRequest)).get();
     }
     return report.result() == Result.NOT_WHILE_INGESTING
-        ? reportSuccessIfPoundHasAllSessions(writeRequest, report)
+        ? overrideRefusalIfPoundHasAllSessions(writeRequest, report)
         : report;
   }
 
@@ -111,7 +111,7 @@ public final class PairModeWriteHandler implements ControlHandler {
         /* force= */ false);
   }
 
-  private WriteReport reportSuccessIfPoundHasAllSessions(
+  private WriteReport overrideRefusalIfPoundHasAllSessions(
       WriteRequest writeRequest, WriteReport refusalReport)
       throws InterruptedException, ExecutionException {
     WriteReport dry = node.write(toDryRunRequestWithoutForce(writeRequest)).get();

@@ -45,7 +45,7 @@ public final class PurgeHandler implements ControlHandler {
     PurgeReport report =
         node.purge(parseRecordFilter(request, System.currentTimeMillis(), redactor), dryRun);
     String key = request.path("key").asText();
-    if (report.purged().isEmpty() && SearchTerm.isAliasOfSecretSessionKey(key)) {
+    if (report.purged().isEmpty() && SearchTerm.looksLikeAliasOfHiddenKey(key)) {
       reply.sendError(
           ExitCode.NOT_FOUND,
           "no session has the name "
@@ -62,7 +62,7 @@ public final class PurgeHandler implements ControlHandler {
               + UntrustedText.quote(address));
       return;
     }
-    boolean onlySecretsSkipped = report.purged().isEmpty() && redactor.hasSkippedSecrets();
+    boolean onlySecretsSkipped = report.purged().isEmpty() && redactor.didSearchSkipSecretKeys();
     List<Scope> undeletableScopes =
         dryRun
             ? List.of()
@@ -138,9 +138,9 @@ public final class PurgeHandler implements ControlHandler {
   }
 
   private static ObjectNode toJson(
-      PurgeReport report, boolean dryRun, List<Scope> undeletableScopes) {
+      PurgeReport report, boolean dryRun, List<Scope> tablesWithoutDeleteSupport) {
     ObjectNode document = JSON.objectNode().put("version", 1);
-    boolean done = report.complete() && undeletableScopes.isEmpty();
+    boolean done = report.complete() && tablesWithoutDeleteSupport.isEmpty();
     document.put("result", dryRun ? "dry-run" : done ? "done" : "incomplete");
     ArrayNode scopes = document.putArray("scopes");
     for (Map.Entry<Scope, Integer> each : report.purged().entrySet()) {
@@ -155,8 +155,8 @@ public final class PurgeHandler implements ControlHandler {
     report.done().forEach(members.putArray("done")::add);
     report.open().forEach(members.putArray("open")::add);
     report.away().forEach(members.putArray("away")::add);
-    if (!undeletableScopes.isEmpty()) {
-      undeletableScopes.forEach(scope -> document.withArray("stays").add(scope.toString()));
+    if (!tablesWithoutDeleteSupport.isEmpty()) {
+      tablesWithoutDeleteSupport.forEach(scope -> document.withArray("stays").add(scope.toString()));
     }
     return document;
   }

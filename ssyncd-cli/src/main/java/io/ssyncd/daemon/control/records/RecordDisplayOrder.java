@@ -82,7 +82,7 @@ final class RecordDisplayOrder {
     SessionKey key = record.key();
     return new SortableRecord(
         redactor.isHiddenInOutput(key) ? redactor.nonRedactingConverter().keyAlias(key) : null,
-        redactor.nonRedactingConverter().localView().here(key).orElse(key),
+        redactor.nonRedactingConverter().localConfigLookup().here(key).orElse(key),
         record);
   }
 
@@ -106,7 +106,7 @@ final class RecordDisplayOrder {
       SessionKey first = equal.get(0).key();
       parts
           .computeIfAbsent(
-              RecordGroupKey.of(first, converter.serviceFields(first)), part -> new ArrayList<>())
+              RecordGroupKey.of(first, converter.poundServiceFields(first)), part -> new ArrayList<>())
           .addAll(equal);
     }
     return parts.values();

@@ -50,7 +50,7 @@ public final class RecordQueryHandlers {
 
   private void handleCount(ObjectNode request, ControlResponse reply) throws IOException {
     for (Map.Entry<Scope, Integer> each : countRecordsPerRequestedFarmOrTable(request).entrySet()) {
-      reply.sendItem(countJson(each.getKey(), each.getValue()));
+      reply.sendItem(recordCountJson(each.getKey(), each.getValue()));
     }
     reply.sendResult(ExitCode.OK, JSON.objectNode());
   }
@@ -59,20 +59,20 @@ public final class RecordQueryHandlers {
   private SortedMap<Scope, Integer> countRecordsPerRequestedFarmOrTable(ObjectNode request) {
     ConfiguredRecordKinds kinds = new ConfiguredRecordKinds(node.kinds());
     Kind kind = kinds.parseKind(request);
-    Scope only = kinds.parseScope(request);
+    Scope only = kinds.parseOptionalFarmOrTable(request);
     SortedMap<Scope, Integer> counts = new TreeMap<>(node.table().counts());
     counts.keySet().removeIf(its -> its.kind() != kind || only != null && !only.equals(its));
     return counts;
   }
 
-  private ObjectNode countJson(Scope scope, int count) {
+  private ObjectNode recordCountJson(Scope scope, int count) {
     ObjectNode item = JSON.objectNode();
     item.put("kind", scope.kind().word());
     item.put("scope", scope.name());
     item.put("count", count);
     if (scope.kind().isProxy()) {
       item.putArray("services")
-          .addAll(countsByService(node.table().groups(scope), RecordJsonConverter.forNode(node)));
+          .addAll(sessionCountsPerPoundService(node.table().groups(scope), RecordJsonConverter.forNode(node)));
     }
     return item;
   }
@@ -83,14 +83,14 @@ public final class RecordQueryHandlers {
    * @param sessionCountsBySampleSession the size of each group of sessions, keyed by one session of
    *     the group
    */
-  static List<ObjectNode> countsByService(
+  static List<ObjectNode> sessionCountsPerPoundService(
       Map<SessionRecord, Integer> sessionCountsBySampleSession, RecordJsonConverter converter) {
     List<ObjectNode> services = new ArrayList<>();
     for (List<SessionRecord> part :
         RecordDisplayOrder.groupByService(sessionCountsBySampleSession.keySet(), converter)) {
       services.add(
           RecordJsonConverter.putFields(
-                  converter.serviceFields(part.get(0).key()), JSON.objectNode())
+                  converter.poundServiceFields(part.get(0).key()), JSON.objectNode())
               .put("count", part.stream().mapToInt(sessionCountsBySampleSession::get).sum()));
     }
     return services;

@@ -49,7 +49,7 @@ final class SearchTerm {
     this.latin1 = decodeEscapes(text, StandardCharsets.ISO_8859_1);
     Matcher named = NAME.matcher(text);
     this.name = named.matches() ? named.group(1) : null;
-    this.aliasOnly = isAliasOfSecretSessionKey(text);
+    this.aliasOnly = looksLikeAliasOfHiddenKey(text);
     this.address = normalizeIpAddress(text);
   }
 
@@ -70,7 +70,7 @@ final class SearchTerm {
   /**
    * Returns whether the text has the form of a {@code hidden-...} alias of a secret session key.
    */
-  static boolean isAliasOfSecretSessionKey(String text) {
+  static boolean looksLikeAliasOfHiddenKey(String text) {
     return text.startsWith(ALIAS_PREFIX) && NAME.matcher(text).matches();
   }
 
@@ -111,7 +111,7 @@ final class SearchTerm {
     // Base64 credentials, so an IP address can never match one.
     return address != null
         ? equal
-        : !aliasOnly && redactor.checkMatchAndNoteSkippedSecretKey(key, equal);
+        : !aliasOnly && redactor.matchesUnlessSkippedAsSecret(key, equal);
   }
 
   /**

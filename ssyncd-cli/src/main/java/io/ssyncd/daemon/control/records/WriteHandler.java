@@ -43,15 +43,15 @@ public final class WriteHandler implements ControlHandler {
    * Parses a {@code write} request. If the request field {@code all} is true, the write covers
    * every record kind configured in this daemon, even kinds that an older ssyncdctl does not know.
    */
-  static WriteRequest parseRequest(ObjectNode request, ConfiguredRecordKinds localKinds) {
+  static WriteRequest parseRequest(ObjectNode request, ConfiguredRecordKinds configuredKinds) {
     Set<Kind> kinds = EnumSet.noneOf(Kind.class);
-    request.path("kinds").forEach(word -> kinds.add(localKinds.parseKind(word.asText())));
+    request.path("kinds").forEach(word -> kinds.add(configuredKinds.parseKind(word.asText())));
     if (kinds.isEmpty()) {
       throw new IllegalArgumentException(
-          "specify the record kind to write: " + localKinds.joinKindNames(", ") + " or all");
+          "specify the record kind to write: " + configuredKinds.joinKindNames(", ") + " or all");
     }
     if (request.path("all").asBoolean()) {
-      kinds.addAll(localKinds.allKinds());
+      kinds.addAll(configuredKinds.allKinds());
     }
     Scope scope =
         request.hasNonNull("scope") && kinds.size() == 1

@@ -189,7 +189,7 @@ public final class ControlSocket implements AutoCloseable {
       }
       // Refuse the client only if the connection limit was exceeded at accept time, is still
       // exceeded now, and no long-running stream can be closed to free a slot.
-      if (!wasWithinConnectionLimitAtAccept && !isWithinConnectionLimit() && !evictOldestStream()) {
+      if (!wasWithinConnectionLimitAtAccept && !isWithinConnectionLimit() && !closeOldestStreamingConnection()) {
         connection.sendError(
             ExitCode.TRY_AGAIN,
             "the daemon has reached its limit of "
@@ -245,7 +245,7 @@ public final class ControlSocket implements AutoCloseable {
    * Frees a connection slot by ending the oldest long-running stream, such as {@code ssyncdctl
    * watch}. Returns false if no such stream is open.
    */
-  private boolean evictOldestStream() {
+  private boolean closeOldestStreamingConnection() {
     synchronized (open) {
       Optional<ControlConnection> oldest =
           open.stream().filter(ControlConnection::isEvictable).findFirst();

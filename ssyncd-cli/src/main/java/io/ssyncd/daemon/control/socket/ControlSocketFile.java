@@ -52,12 +52,12 @@ final class ControlSocketFile {
   static ServerSocketChannel listen(
       ControlAccessRole role, Path path, Set<PosixFilePermission> mode, Optional<String> group)
       throws IOException {
-    makeDirectory(path, role == ControlAccessRole.GROUP ? group : Optional.empty());
+    createSocketDirectoryIfMissing(path, role == ControlAccessRole.GROUP ? group : Optional.empty());
     requireDirectoryNotWorldWritable(path);
     if (role != ControlAccessRole.GROUP) {
       makeDirectoryTraversable(path, role);
     }
-    removeStale(path);
+    deleteStaleSocketFile(path);
     ServerSocketChannel server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
     try {
       server.bind(UnixDomainSocketAddress.of(path), ControlSocket.MAX_CONNECTIONS);
@@ -122,7 +122,7 @@ final class ControlSocketFile {
     }
   }
 
-  private static void makeDirectory(Path socket, Optional<String> group) throws IOException {
+  private static void createSocketDirectoryIfMissing(Path socket, Optional<String> group) throws IOException {
     Path directory = socket.getParent();
     if (directory == null || Files.isDirectory(directory)) {
       return;
@@ -200,7 +200,7 @@ final class ControlSocketFile {
    *
    * @throws IOException if the path is not a socket or is still in use
    */
-  static void removeStale(Path path) throws IOException {
+  static void deleteStaleSocketFile(Path path) throws IOException {
     if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
       return;
     }

@@ -55,7 +55,7 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
       roleSockets.put(role, new ControlSocket(role, mainSocketPath, unixGroup.get(), requests));
     } else {
       try {
-        ControlSocketFile.removeStale(role.socketPath(mainSocketPath));
+        ControlSocketFile.deleteStaleSocketFile(role.socketPath(mainSocketPath));
       } catch (IOException e) {
         // A stale socket file from an earlier configuration could not be deleted. Only log the
         // error, because this optional socket is no longer configured and the daemon does not need

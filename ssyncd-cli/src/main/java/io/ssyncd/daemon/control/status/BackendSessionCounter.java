@@ -116,7 +116,7 @@ final class BackendSessionCounter {
       BackendKey backend =
           new BackendKey(
               sample.key().scope(),
-              converter.serviceFields(sample.key()),
+              converter.poundServiceFields(sample.key()),
               converter.backendFields(sample));
       sessions.merge(backend, count.sessions, Long::sum);
     }

@@ -72,6 +72,6 @@ public final class StatusHandlers {
   }
 
   private void handleMembers(ControlResponse reply) throws IOException {
-    reply.sendResult(ExitCode.OK, StatusJson.membersJson(node.status()));
+    reply.sendResult(ExitCode.OK, StatusJson.memberListJson(node.status()));
   }
 }

@@ -116,7 +116,7 @@ public final class StatusPageData {
     }
     document.set("warnings", redactedWarningsToJson(status));
     document.set("feeds", farmAndTableStatusesToJson(status));
-    document.set("records", recordsByKind(status));
+    document.set("records", recordCountsByKind(status));
     document.set("scopes", largestFarmsAndTablesToJson(status));
     document.put("moreScopes", Math.max(0, status.sessions().size() - MAX_SCOPES));
     return document;
@@ -155,7 +155,7 @@ public final class StatusPageData {
    * Returns the total record count of each record kind. The totals cover all farms, tables and
    * maps, even those that the status page does not list because of {@link #MAX_SCOPES}.
    */
-  private static ObjectNode recordsByKind(NodeStatus status) {
+  private static ObjectNode recordCountsByKind(NodeStatus status) {
     ObjectNode records = JsonNodeFactory.instance.objectNode();
     status
         .sessions()
@@ -264,7 +264,7 @@ public final class StatusPageData {
                         (one, count) -> {
                           JsonNode part =
                               RecordJsonConverter.putFields(
-                                  json.serviceFields(one.key()),
+                                  json.poundServiceFields(one.key()),
                                   JsonNodeFactory.instance.objectNode());
                           all.merge(
                               List.of(kind, scope.name(), serviceLabel(part)),

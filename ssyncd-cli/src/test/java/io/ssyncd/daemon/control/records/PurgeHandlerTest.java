@@ -35,7 +35,7 @@ class PurgeHandlerTest {
   }
 
   @Test
-  void ageAndFarmFiltersDoNotWarnAboutSecretSessionKeys() {
+  void purgeByAgeOrInOtherFarmReportsNoSkippedSecretKeys() {
     for (ObjectNode request :
         new ObjectNode[] {
           request().put("olderThanSeconds", 0), request().put("key", "abc").put("scope", "f3")
@@ -43,12 +43,12 @@ class PurgeHandlerTest {
       SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
       assertThat(PurgeHandler.parseRecordFilter(request, NOW_MS, masked).test(KEY))
           .isEqualTo(!request.has("key"));
-      assertThat(masked.hasSkippedSecrets()).as("%s", request).isFalse();
+      assertThat(masked.didSearchSkipSecretKeys()).as("%s", request).isFalse();
     }
   }
 
   @Test
-  void addressFilterMatchesRecentEntriesAndIpKeyedSessions() {
+  void addressFilterMatchesXtRecentEntriesAndSessionsByClientIp() {
     assertMatches(request().put("address", "192.0.2.7"), false, true, true);
     assertMatches(request().put("address", "192.0.2.7").put("kind", "recent"), false, false, true);
   }

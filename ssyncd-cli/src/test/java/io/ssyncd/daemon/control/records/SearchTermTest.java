@@ -45,7 +45,7 @@ class SearchTermTest {
     for (String guess : new String[] {"YWxpY2U6c2VjcmV0", "bm9ib2R5Om5vbmU="}) {
       SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
       assertThat(SearchTerm.parse(guess, masked).matches(secret)).as(guess).isFalse();
-      assertThat(masked.hasSkippedSecrets()).as("told alike, whether it was right").isTrue();
+      assertThat(masked.didSearchSkipSecretKeys()).as("told alike, whether it was right").isTrue();
     }
     SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
     assertThat(SearchTerm.parse("hidden-" + KeyName.of(secret), masked).matches(secret)).isTrue();
@@ -53,7 +53,7 @@ class SearchTermTest {
     assertThat(SearchTerm.parse("10.0.0.7", masked).matches(http(text("10.0.0.7"))))
         .as("an address is no password, though the service is not known here")
         .isTrue();
-    assertThat(masked.hasSkippedSecrets()).isFalse();
+    assertThat(masked.didSearchSkipSecretKeys()).isFalse();
   }
 
   @Test
@@ -65,7 +65,7 @@ class SearchTermTest {
   }
 
   @Test
-  void matchesRecentEntryByIpAddress() {
+  void matchesXtRecentEntryByIpAddress() {
     RecentKey key = new RecentKey("T", Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 7));
 
     assertThat(searchTerm("10.0.0.7").matches(key)).isTrue();
@@ -90,7 +90,7 @@ class SearchTermTest {
   }
 
   @Test
-  void cidrRangesAndHostNamesAreNotAddresses() {
+  void recognizesIpAndMacAddressesButNotRangesOrHostNames() {
     for (String address : new String[] {"10.0.0.7", "2001:DB8::7", "[::1]", "02:00:00:00:00:07"}) {
       assertThat(SearchTerm.isIpOrMacAddress(address)).as(address).isTrue();
     }

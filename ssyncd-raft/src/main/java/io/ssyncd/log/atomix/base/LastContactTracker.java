@@ -86,7 +86,7 @@ public final class LastContactTracker {
    * Heartbeats alone do not prove that a leader can commit. This check also works in an idle
    * cluster, because Raft client sessions regularly commit keep-alive entries.
    */
-  public synchronized boolean hasLeaderCommittedWithin(long leaderTerm, Duration window) {
+  public synchronized boolean hasLeaderCommittedEntryWithin(long leaderTerm, Duration window) {
     return hasCommittedInTerm
         && leaderTerm == term
         && nanoTime.getAsLong() - lastCommitNanos <= window.toNanos();

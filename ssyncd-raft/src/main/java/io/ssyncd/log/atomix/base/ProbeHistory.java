@@ -46,7 +46,7 @@ public final class ProbeHistory {
    * Returns whether the link has been one-way for at least {@link #ONE_WAY_NANOS}: the probes in
    * this history succeed, and the probes in the {@code opposite} direction fail.
    */
-  public boolean isOnlyWorkingDirection(ProbeHistory opposite, long now) {
+  public boolean isWorkingWhileOppositeDirectionFails(ProbeHistory opposite, long now) {
     return hasRecentSuccess(now)
         && lastSuccessNanos - workingSinceNanos >= ONE_WAY_NANOS
         && (!opposite.hasSucceeded

@@ -97,9 +97,9 @@ final class BoundedKryoInput extends Input {
   }
 
   /** Validates the length prefix at the current position without consuming it. */
-  private void validateNextLengthPrefix(boolean fourByteLength) {
+  private void validateNextLengthPrefix(boolean isFixedWidthInt) {
     int start = position;
-    int length = fourByteLength ? readInt() : readVarInt(true);
+    int length = isFixedWidthInt ? readInt() : readVarInt(true);
     // Kryo encodes an array's length as the element count plus one, and uses 0 for null.
     deductFromLengthBudgetOrThrow(length == 0 ? 0 : length - 1L);
     position = start;

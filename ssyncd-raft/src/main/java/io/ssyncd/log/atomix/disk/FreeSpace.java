@@ -51,9 +51,9 @@ public record FreeSpace(Path directory, long minFreeBytes) {
   }
 
   /** Describes the free space and the required minimum for an operator. */
-  public String describeFreeAndRequiredSpace(long bytes) {
+  public String describeFreeAndRequiredSpace(long freeBytes) {
     return String.format(
         "the disk of %s has %d MiB free, and the required minimum (cluster.min-free) is %d MiB",
-        directory, bytes / MIB, (minFreeBytes + MIB - 1) / MIB);
+        directory, freeBytes / MIB, (minFreeBytes + MIB - 1) / MIB);
   }
 }

@@ -46,7 +46,7 @@ public final class RaftLogVerifier {
     try {
       LogScanResult scan = LogScanResult.scan(directory, prefix, maxEntryBytes, snapshotIndex);
       if (scan.lastIndex() < acks.acknowledgedIndex()) {
-        handleLostEntries(scan, acks);
+        failOrWarnAboutLostAcknowledgedEntries(scan, acks);
       }
       if (scan.firstIndex() > snapshotIndex + 1) {
         throw new LogRefusedException(
@@ -83,7 +83,7 @@ public final class RaftLogVerifier {
     }
   }
 
-  private void handleLostEntries(LogScanResult scan, AckLedger acks)
+  private void failOrWarnAboutLostAcknowledgedEntries(LogScanResult scan, AckLedger acks)
       throws LogRefusedException, IOException {
     String problem =
         String.format(

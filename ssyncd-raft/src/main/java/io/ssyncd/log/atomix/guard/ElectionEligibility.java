@@ -174,15 +174,15 @@ public final class ElectionEligibility {
    * @return a future that completes with false if the request's term is outdated, and with true
    *     otherwise
    */
-  CompletableFuture<Boolean> stepDownUnlessLeaderTermIsStale(long term) {
+  CompletableFuture<Boolean> stepDownUnlessRequestTermIsStale(long requestTerm) {
     return callOnRaftThread(
         () -> {
-          if (term < context.getTerm()) {
+          if (requestTerm < context.getTerm()) {
             return false;
           }
           RaftServer.Role role = context.getRole();
           if (role == RaftServer.Role.LEADER || role == RaftServer.Role.CANDIDATE) {
-            context.setTerm(term);
+            context.setTerm(requestTerm);
             context.transition(RaftServer.Role.FOLLOWER);
           }
           return true;

@@ -88,7 +88,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
    * Sets the object that decides whether this member may vote or stand for election. Raft requests
    * that need such a check fail until this method is called.
    */
-  public void setEligibility(ElectionEligibility serverEligibility) {
+  public void setElectionEligibility(ElectionEligibility serverEligibility) {
     eligibility = serverEligibility;
   }
 
@@ -142,17 +142,17 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
   public CompletableFuture<PollResponse> poll(MemberId member, PollRequest request) {
     return requireElectionEligibility().mayStandForElection()
         ? super.poll(member, request)
-        : failBecauseRequestIsBlocked();
+        : blockedRequestFailure();
   }
 
   @Override
   public CompletableFuture<VoteResponse> vote(MemberId member, VoteRequest request) {
     return requireElectionEligibility().mayStandForElection()
         ? super.vote(member, request)
-        : failBecauseRequestIsBlocked();
+        : blockedRequestFailure();
   }
 
-  private static <T> CompletableFuture<T> failBecauseRequestIsBlocked() {
+  private static <T> CompletableFuture<T> blockedRequestFailure() {
     return CompletableFuture.failedFuture(
         new IllegalStateException(
             "ssyncd blocked a Raft request for one of three reasons: the request has an outdated"
@@ -231,7 +231,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
         rejectUntilJoined(
             request ->
                 requireElectionEligibility()
-                    .stepDownUnlessLeaderTermIsStale(request.term())
+                    .stepDownUnlessRequestTermIsStale(request.term())
                     .thenCompose(
                         termAccepted ->
                             termAccepted
@@ -242,7 +242,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                                             requireElectionEligibility()
                                                 .reconcileAndPersistConfiguration(
                                                     request, raftResponse))
-                                : failBecauseRequestIsBlocked())));
+                                : blockedRequestFailure())));
   }
 
   @Override
@@ -263,7 +263,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
       PollRequest request, Function<PollRequest, CompletableFuture<PollResponse>> handler) {
     return requireElectionEligibility()
         .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
-        .thenCompose(allowed -> allowed ? handler.apply(request) : failBecauseRequestIsBlocked());
+        .thenCompose(allowed -> allowed ? handler.apply(request) : blockedRequestFailure());
   }
 
   @Override
@@ -275,7 +275,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                     .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
                     .thenCompose(
                         allowed ->
-                            allowed ? handler.apply(request) : failBecauseRequestIsBlocked())));
+                            allowed ? handler.apply(request) : blockedRequestFailure())));
   }
 
   @Override
@@ -316,10 +316,10 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
         rejectUntilJoined(
             request ->
                 requireElectionEligibility()
-                    .stepDownUnlessLeaderTermIsStale(request.term())
+                    .stepDownUnlessRequestTermIsStale(request.term())
                     .thenCompose(
                         termAccepted ->
-                            termAccepted ? handler.apply(request) : failBecauseRequestIsBlocked())
+                            termAccepted ? handler.apply(request) : blockedRequestFailure())
                     .whenComplete(
                         (raftResponse, error) -> {
                           if (error == null && isOk(raftResponse)) {

@@ -76,7 +76,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
   }
 
   /** Adds the handshake handlers to a new channel's pipeline. */
-  void install(Channel channel) {
+  void addHandlersToPipeline(Channel channel) {
     if (tls != null) {
       channel.pipeline().addLast("tls", tls.newClientHandler(channel.alloc()));
     }

@@ -72,7 +72,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   }
 
   /** Adds the handshake and request handlers to a new channel's pipeline. */
-  void install(Channel channel) {
+  void addHandlersToPipeline(Channel channel) {
     channel
         .pipeline()
         .addLast(
@@ -248,7 +248,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     // accepted. While join requests are enabled, any host may connect, so the check is made here
     // instead.
     HandshakeResponse addressRejection =
-        joinService.get() == null ? null : allowlist.rejectionFor(channel);
+        joinService.get() == null ? null : allowlist.rejectionIfAddressNotAllowed(channel);
     if (addressRejection != null) {
       counters.notAllowed.increment();
       return addressRejection;

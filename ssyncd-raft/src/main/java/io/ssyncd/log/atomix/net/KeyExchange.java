@@ -100,12 +100,12 @@ final class KeyExchange {
   }
 
   private static byte[] computeSharedKeyProof(
-      SharedKey key, String label, HandshakeRequest hello, byte[] clientNonce, byte[] serverNonce) {
+      SharedKey key, String label, HandshakeRequest handshake, byte[] clientNonce, byte[] serverNonce) {
     return key.proof(
         SharedKey.part(label),
-        SharedKey.part(hello.cluster()),
-        SharedKey.part(hello.from()),
-        SharedKey.part(hello.to()),
+        SharedKey.part(handshake.cluster()),
+        SharedKey.part(handshake.from()),
+        SharedKey.part(handshake.to()),
         clientNonce,
         serverNonce);
   }

@@ -105,7 +105,7 @@ final class OutboundConnection {
             HandshakeRequest hello =
                 new HandshakeRequest(identity.cluster(), identity.self(), peerName);
             new ClientHandshake(hello, authentication, counters, new HandshakeListener())
-                .install(newChannel);
+                .addHandlersToPipeline(newChannel);
           }
         });
   }
@@ -316,7 +316,7 @@ final class OutboundConnection {
    * Returns whether the last connection attempt failed while the source address was a loopback
    * address and the peer was on another host. A loopback address cannot reach other hosts.
    */
-  boolean isBlockedByLoopbackSourceAddress() {
+  boolean didConnectFailBecauseSourceIsLoopback() {
     return blockedByLoopback;
   }
 

@@ -51,7 +51,7 @@ final class PeerAddressAllowlist {
    * Returns the rejection to send if the channel's remote address is not allowed, or null if it is
    * allowed.
    */
-  @Nullable HandshakeResponse rejectionFor(Channel channel) {
+  @Nullable HandshakeResponse rejectionIfAddressNotAllowed(Channel channel) {
     InetAddress address = Channels.remoteAddress(channel);
     return address != null && isAllowed(address)
         ? null

@@ -196,7 +196,7 @@ public final class Transport {
    * Returns one peer's explanation of why it does not accept this host as a cluster member. Returns
    * null if no peer's latest handshake response was such a rejection.
    */
-  public @Nullable String notAMemberRejectionMessage() {
+  public @Nullable String reasonPeerRejectedThisHostAsNonMember() {
     return rejections.describeAnyRejectionByPeer();
   }
 
@@ -283,7 +283,7 @@ public final class Transport {
     // While join requests are enabled, any host may connect, so the address check is deferred until
     // the handshake.
     HandshakeResponse addressRejection =
-        joinService == null ? allowlist.rejectionFor(channel) : null;
+        joinService == null ? allowlist.rejectionIfAddressNotAllowed(channel) : null;
     if (addressRejection != null) {
       counters.notAllowed.increment();
       counters.rejectedHandshakes.increment();
@@ -310,14 +310,14 @@ public final class Transport {
             connectionLimiter,
             () -> joinService,
             authentication)
-        .install(channel);
+        .addHandlersToPipeline(channel);
   }
 
   /**
    * Reloads changed certificates, and closes connections whose peer certificate is no longer valid.
    * Runs on the resolver thread, which may block on file I/O.
    */
-  private void checkCertificates(Tls tlsContext) {
+  private void reloadCertificatesAndRevalidatePeers(Tls tlsContext) {
     try {
       tlsContext.reloadIfChanged();
       for (Channel each : connectionLimiter.openChannels()) {
@@ -348,7 +348,7 @@ public final class Transport {
                 return;
               }
               try {
-                resolver.execute(() -> checkCertificates(tlsContext));
+                resolver.execute(() -> reloadCertificatesAndRevalidatePeers(tlsContext));
               } catch (RejectedExecutionException e) {
                 log.debug("Certificate checks have ended because the transport is stopping.");
               }
@@ -400,7 +400,7 @@ public final class Transport {
   /** Returns the current TLS and network problems that need an operator's attention. */
   public List<LogWarning> warnings() {
     List<LogWarning> all = new ArrayList<>(tls == null ? List.of() : tls.warnings());
-    if (outgoing.values().stream().anyMatch(OutboundConnection::isBlockedByLoopbackSourceAddress)) {
+    if (outgoing.values().stream().anyMatch(OutboundConnection::didConnectFailBecauseSourceIsLoopback)) {
       all.add(
           new LogWarning(
               "bound-to-loopback",

@@ -18,8 +18,8 @@ public record TransportIdentity(String cluster, String self, Map<String, MemberE
     if (!members.containsKey(self)) {
       throw new IllegalArgumentException(self + " is not in the member list " + members.keySet());
     }
-    checkName("cluster", cluster);
-    members.keySet().forEach(name -> checkName("member", name));
+    requireValidNameLength("cluster", cluster);
+    members.keySet().forEach(name -> requireValidNameLength("member", name));
   }
 
   /**
@@ -30,7 +30,7 @@ public record TransportIdentity(String cluster, String self, Map<String, MemberE
    */
   public record MemberEndpoint(String host, int port) {}
 
-  private static void checkName(String nameType, String name) {
+  private static void requireValidNameLength(String nameType, String name) {
     int bytes = name.getBytes(java.nio.charset.StandardCharsets.UTF_8).length;
     if (bytes == 0 || bytes > MAX_NAME_BYTES) {
       throw new IllegalArgumentException(

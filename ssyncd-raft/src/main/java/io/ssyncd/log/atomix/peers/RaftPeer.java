@@ -58,7 +58,7 @@ public final class RaftPeer {
     return responses.hasRecentSuccess(System.nanoTime());
   }
 
-  public synchronized @Nullable Duration sinceLastResponse() {
+  public synchronized @Nullable Duration timeSinceLastResponse() {
     return responses.timeSinceLastSuccess(System.nanoTime());
   }
 
@@ -67,7 +67,7 @@ public final class RaftPeer {
    * arrive.
    */
   synchronized boolean isOnlyInboundDirectionBlocked() {
-    return responses.isOnlyWorkingDirection(requests, System.nanoTime());
+    return responses.isWorkingWhileOppositeDirectionFails(requests, System.nanoTime());
   }
 
   /**
@@ -75,7 +75,7 @@ public final class RaftPeer {
    * probes.
    */
   public synchronized boolean isOnlyOutboundDirectionBlocked() {
-    return requests.isOnlyWorkingDirection(responses, System.nanoTime());
+    return requests.isWorkingWhileOppositeDirectionFails(responses, System.nanoTime());
   }
 
   /**

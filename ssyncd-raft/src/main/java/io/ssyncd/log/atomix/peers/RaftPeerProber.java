@@ -115,7 +115,7 @@ public final class RaftPeerProber {
    * Asks a member to take over leadership. Completes when that member confirms that it is the
    * leader.
    */
-  public CompletableFuture<Void> requestTakeover(String member, Duration timeout) {
+  public CompletableFuture<Void> askMemberToBecomeLeader(String member, Duration timeout) {
     return transport
         .sendRequest(member, TAKEOVER_SUBJECT, NONE, timeout)
         .thenAccept(response -> {});
@@ -152,14 +152,14 @@ public final class RaftPeerProber {
   }
 
   private CompletableFuture<byte[]> handleProbe(String senderName, byte[] encodedProbe) {
-    long received = wallMicros();
+    long received = wallClockMicros();
     Probe request = Probe.decode(encodedProbe);
     RaftPeer peer = peers.get(senderName);
     if (peer != null) {
       peer.onProbeRequest(request);
     }
     return CompletableFuture.completedFuture(
-        new Probe(request.sentMicros(), received, wallMicros(), statusMessage).encode());
+        new Probe(request.sentMicros(), received, wallClockMicros(), statusMessage).encode());
   }
 
   /**
@@ -168,7 +168,7 @@ public final class RaftPeerProber {
    */
   public @Nullable ClockOffset clockOffset(String name) {
     RaftPeer peer = peers.get(name);
-    return peer == null ? null : peer.clockOffset(wallMinusMonotonicMicros());
+    return peer == null ? null : peer.clockOffset(measureWallClockMinusMonotonicMicros());
   }
 
   /**
@@ -176,12 +176,12 @@ public final class RaftPeerProber {
    * reading the two clocks would distort the result, so this method tries several times and uses
    * the attempt that took the least time.
    */
-  private static long wallMinusMonotonicMicros() {
+  private static long measureWallClockMinusMonotonicMicros() {
     long ahead = 0;
     long shortestMicros = Long.MAX_VALUE;
     for (int i = 0; i < MAX_CLOCK_READINGS && shortestMicros > ACCEPTABLE_READING_MICROS; i++) {
       long before = monotonicMicros();
-      long wall = wallMicros();
+      long wall = wallClockMicros();
       long after = monotonicMicros();
       if (after - before < shortestMicros) {
         shortestMicros = after - before;
@@ -195,7 +195,7 @@ public final class RaftPeerProber {
     return System.nanoTime() / 1000;
   }
 
-  private static long wallMicros() {
+  private static long wallClockMicros() {
     Instant now = Instant.now();
     return now.getEpochSecond() * 1_000_000 + now.getNano() / 1000;
   }

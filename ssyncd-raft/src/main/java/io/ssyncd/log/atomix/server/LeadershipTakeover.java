@@ -71,7 +71,7 @@ public final class LeadershipTakeover {
   }
 
   private CompletableFuture<Void> becomeLeader(long deadlineNanos) {
-    return awaitLeader(deadlineNanos)
+    return awaitAnyLeaderElected(deadlineNanos)
         .thenComposeAsync(
             leaderKnownInTime ->
                 leaderKnownInTime
@@ -128,22 +128,22 @@ public final class LeadershipTakeover {
     // Start the election. This begins a new term and clears the known leader, so any leader that is
     // reported afterwards has won an election since this call.
     context.transition(RaftServer.Role.CANDIDATE);
-    return awaitLeader(deadlineNanos)
+    return awaitAnyLeaderElected(deadlineNanos)
         .thenComposeAsync(this::failUnlessElected, context.getThreadContext());
   }
 
-  private CompletableFuture<Void> failUnlessElected(boolean leaderKnownInTime) {
+  private CompletableFuture<Void> failUnlessElected(boolean anyLeaderElectedBeforeDeadline) {
     if (context.isLeader()) {
       return CompletableFuture.completedFuture(null);
     }
     return failWithLogUnavailable(
-        leaderKnownInTime
+        anyLeaderElectedBeforeDeadline
             ? "another member was elected"
             : "no leader was elected before the timeout");
   }
 
   /** Completes with true as soon as a leader is known, or with false at the deadline. */
-  private CompletableFuture<Boolean> awaitLeader(long deadlineNanos) {
+  private CompletableFuture<Boolean> awaitAnyLeaderElected(long deadlineNanos) {
     CompletableFuture<Boolean> leaderKnown = new CompletableFuture<>();
     Consumer<RaftMember> listener = leader -> leaderKnown.complete(true);
     context.addLeaderElectionListener(listener);

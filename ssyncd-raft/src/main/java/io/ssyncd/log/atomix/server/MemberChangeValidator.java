@@ -61,7 +61,7 @@ public final class MemberChangeValidator {
   /**
    * Returns whether a committed membership change has also taken effect in the Raft configuration.
    */
-  public boolean isApplied(MemberListChange change) {
+  public boolean hasTakenEffectInRaftConfiguration(MemberListChange change) {
     Map<String, RaftMember> configured = reconfiguration.raftMembersByName();
     if (change instanceof MemberListChange.AddOrUpdate put) {
       return put.address().equals(membership.memberList().members().get(put.name()))
@@ -151,15 +151,15 @@ public final class MemberChangeValidator {
     }
     return force || !isVoter(configured.get(name))
         ? null
-        : checkRemainingQuorum(name, remainingVoters);
+        : rejectIfRemovalWouldLoseQuorum(name, remainingVoters);
   }
 
   /**
    * Returns a rejection unless a majority of the remaining voters was recently in contact, so that
    * the cluster can still commit after the removal.
    */
-  private @Nullable MemberChangeResult checkRemainingQuorum(
-      String name, SortedMap<String, MemberAddress> remainingVoters) {
+  private @Nullable MemberChangeResult rejectIfRemovalWouldLoseQuorum(
+      String memberToRemove, SortedMap<String, MemberAddress> remainingVoters) {
     Duration window = config.electionTimeout().multipliedBy(2);
     TreeSet<String> unreachable = new TreeSet<>(remainingVoters.keySet());
     unreachable.removeIf(
@@ -173,7 +173,7 @@ public final class MemberChangeValidator {
                 "removing %s would leave the cluster without a quorum: %d of the remaining members"
                     + " %s must be reachable, but only %d can be reached; first repair or remove"
                     + " the unreachable members %s, or use --force",
-                name, needed, remainingVoters.keySet(), reachableCount, unreachable));
+                memberToRemove, needed, remainingVoters.keySet(), reachableCount, unreachable));
   }
 
   private static boolean isVoter(@Nullable RaftMember member) {

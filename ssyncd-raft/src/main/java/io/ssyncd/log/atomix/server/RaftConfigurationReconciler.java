@@ -101,7 +101,7 @@ public final class RaftConfigurationReconciler {
               .thenRun(() -> runOnRaftThread(() -> readyTerm = term)),
           "apply the log entries of earlier leaders");
     } else {
-      startNextStep();
+      startNextReconfigurationStep();
     }
   }
 
@@ -113,7 +113,7 @@ public final class RaftConfigurationReconciler {
     return context.getRole() == RaftServer.Role.LEADER && readyTerm == context.getTerm();
   }
 
-  private void startNextStep() {
+  private void startNextReconfigurationStep() {
     MemberList memberList = membership.memberList();
     if (memberList.index() == 0) {
       trackReconfigurationStep(
@@ -140,7 +140,7 @@ public final class RaftConfigurationReconciler {
         trackReconfigurationStep(requireOk(local.join.apply(request)), "add member " + name);
         return;
       }
-      if (member.getType() != RaftMember.Type.ACTIVE && hasCaughtUp(name)) {
+      if (member.getType() != RaftMember.Type.ACTIVE && hasCaughtUpEnoughToBecomeVoter(name)) {
         trackReconfigurationStep(
             requireOk(local.reconfigure.apply(buildPromotionRequest(name))),
             "make " + name + " a voter");
@@ -171,13 +171,13 @@ public final class RaftConfigurationReconciler {
     return members;
   }
 
-  private boolean hasCaughtUp(String name) {
-    RaftMemberContext state = context.getCluster().getMemberState(MemberId.from(name));
+  private boolean hasCaughtUpEnoughToBecomeVoter(String memberName) {
+    RaftMemberContext state = context.getCluster().getMemberState(MemberId.from(memberName));
     return state != null
         && state.getFailureCount() == 0
         && state.getMatchIndex() > 0
         && state.getMatchIndex() + MAX_PROMOTION_LAG_ENTRIES >= context.getCommitIndex()
-        && lastContact.hadContactWithin(name, config.electionTimeout());
+        && lastContact.hadContactWithin(memberName, config.electionTimeout());
   }
 
   public CompletableFuture<Void> propose(MemberListChange change) {

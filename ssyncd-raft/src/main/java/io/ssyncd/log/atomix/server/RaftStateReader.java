@@ -67,9 +67,9 @@ public final class RaftStateReader {
    * Returns the index of the last log entry that this member has applied. Raft's internal entries
    * count too, although they never reach the state machine. May be called from any thread.
    *
-   * @param stateMachineIndex the last index applied to the state machine
+   * @param lastIndexAppliedToStateMachine the last index applied to the state machine
    */
-  public long appliedIndex(long stateMachineIndex) {
+  public long computeLastAppliedLogIndex(long lastIndexAppliedToStateMachine) {
     long applied = context.getLastApplied();
     Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
     // Atomix's applied index can be ahead of the state machine. Atomix advances the index as soon
@@ -83,7 +83,7 @@ public final class RaftStateReader {
     // Keep the highest applied index seen so far, so that the reported index does not decrease
     // while a received snapshot is waiting to be loaded.
     highestAppliedIndex.accumulate(
-        complete ? Math.max(applied, stateMachineIndex) : stateMachineIndex);
+        complete ? Math.max(applied, lastIndexAppliedToStateMachine) : lastIndexAppliedToStateMachine);
     return highestAppliedIndex.get();
   }
 

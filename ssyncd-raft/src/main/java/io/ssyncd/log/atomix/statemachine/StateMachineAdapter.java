@@ -93,7 +93,7 @@ public final class StateMachineAdapter {
    * written immediately, which happens when Atomix takes its own snapshot because the disk is
    * almost full.
    */
-  void writeOrCaptureSnapshot(BufferOutput<?> to) {
+  void writeSnapshotNowOrCaptureForLater(BufferOutput<?> to) {
     halt.throwIfHalted();
     CapturedState now = new CapturedState();
     if (deferWriting) {
@@ -108,7 +108,7 @@ public final class StateMachineAdapter {
    * the snapshot file later.
    *
    * @param triggerAtomixSnapshot asks Atomix for a snapshot on the state machine's thread, which
-   *     makes Atomix call {@link #writeOrCaptureSnapshot}
+   *     makes Atomix call {@link #writeSnapshotNowOrCaptureForLater}
    */
   public CapturedState captureStateWithoutWriting(Runnable triggerAtomixSnapshot) {
     deferWriting = true;

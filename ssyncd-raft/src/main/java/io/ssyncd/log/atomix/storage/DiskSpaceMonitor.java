@@ -59,11 +59,11 @@ public final class DiskSpaceMonitor implements Runnable {
         }
         lowSpaceWarning = Optional.of(text);
       }
-      case BELOW_MINIMUM -> stopMember(space.describeFreeAndRequiredSpace(measurement.freeBytes()));
+      case BELOW_MINIMUM -> transferLeadershipAndHalt(space.describeFreeAndRequiredSpace(measurement.freeBytes()));
     }
   }
 
-  private void stopMember(String reason) {
+  private void transferLeadershipAndHalt(String reason) {
     if (!stopping.compareAndSet(false, true)) {
       return;
     }

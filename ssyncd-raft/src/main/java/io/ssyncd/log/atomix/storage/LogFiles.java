@@ -112,16 +112,16 @@ public final class LogFiles {
     try {
       last = log.verifyAndRecover(voteAndAckFiles, snapshots.newestValidIndex());
     } catch (LogRefusedException e) {
-      snapshots.requireNoDiskError();
-      throw snapshots.describeDamage() == null
+      snapshots.throwIfSnapshotReadHitDiskError();
+      throw snapshots.describeDamagedSnapshots() == null
           ? e
           : new LogRefusedException(
-              snapshots.describeDamage()
+              snapshots.describeDamagedSnapshots()
                   + ". This member cannot start without that snapshot. "
                   + e.getMessage(),
               e);
     }
-    snapshots.quarantineDamaged();
+    snapshots.quarantineDamagedSnapshots();
     if (last > 0) {
       RaftConfigurationFile.verifyAndRepair(directory);
     }
@@ -156,7 +156,7 @@ public final class LogFiles {
    */
   void deleteObsoleteFiles() throws IOException {
     compactedSegments().deleteCompactedSegmentFiles();
-    SnapshotFiles.deleteDamaged(directory);
+    SnapshotFiles.deleteQuarantinedSnapshots(directory);
   }
 
   /**
@@ -190,7 +190,7 @@ public final class LogFiles {
   /**
    * Returns the total size of the log segments. Each segment has its full size from its creation.
    */
-  long logBytes() {
+  long totalSegmentBytes() {
     File[] files =
         directory
             .toFile()

@@ -91,7 +91,7 @@ final class SnapshotFileVerifier {
   }
 
   /** Returns a description of the corrupt snapshot files, or null if there are none. */
-  @Nullable String describeDamage() {
+  @Nullable String describeDamagedSnapshots() {
     return damaged.isEmpty()
         ? null
         : damaged.entrySet().stream()
@@ -103,7 +103,7 @@ final class SnapshotFileVerifier {
    * Renames corrupt snapshots so that Atomix ignores them. The caller has verified that the log and
    * any older snapshot cover their content.
    */
-  void quarantineDamaged() throws LogRefusedException {
+  void quarantineDamagedSnapshots() throws LogRefusedException {
     for (Map.Entry<Path, String> file : damaged.entrySet()) {
       Path quarantinePath = SnapshotFiles.quarantinePath(file.getKey());
       try {
@@ -131,7 +131,7 @@ final class SnapshotFileVerifier {
    *
    * @throws LogRefusedException with the disk error as its cause
    */
-  void requireNoDiskError() throws LogRefusedException {
+  void throwIfSnapshotReadHitDiskError() throws LogRefusedException {
     if (diskError != null) {
       throw diskError;
     }

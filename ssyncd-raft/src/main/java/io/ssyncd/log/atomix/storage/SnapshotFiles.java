@@ -40,7 +40,7 @@ final class SnapshotFiles {
   }
 
   /** Deletes the quarantined corrupt snapshots, once a newer snapshot has superseded them. */
-  static void deleteDamaged(Path directory) throws IOException {
+  static void deleteQuarantinedSnapshots(Path directory) throws IOException {
     deleteFilesWithSuffix(directory, SUFFIX + DAMAGED_SUFFIX);
   }
 

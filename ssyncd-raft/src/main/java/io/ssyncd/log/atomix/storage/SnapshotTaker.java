@@ -109,7 +109,7 @@ public final class SnapshotTaker {
    * Finalises a written snapshot if it is ready, or starts a new snapshot if one is due or
    * requested.
    */
-  public void finishPendingSnapshotOrStartIfDue() {
+  public void finalizeOrStartSnapshotIfNeeded() {
     WrittenSnapshot pending = awaitingFinalization;
     if (pending != null) {
       if (isReadyToFinalize(pending)) {
@@ -133,14 +133,14 @@ public final class SnapshotTaker {
     CompletableFuture<Void> done = new CompletableFuture<>();
     pendingRequests.add(done);
     var unused = done.whenComplete((ok, error) -> pendingRequests.remove(done));
-    executeUnlessStopped(() -> addWaiter(done, appendNoOp), context.getThreadContext());
+    executeUnlessStopped(() -> registerSnapshotRequest(done, appendNoOp), context.getThreadContext());
     if (stopped) {
       stop();
     }
     return done;
   }
 
-  private void addWaiter(CompletableFuture<Void> done, Runnable appendNoOp) {
+  private void registerSnapshotRequest(CompletableFuture<Void> done, Runnable appendNoOp) {
     onWritten = appendNoOp;
     // A snapshot that is already in progress may lack recent entries. In that case, make the caller
     // wait for the next snapshot instead of the current one.
@@ -174,7 +174,7 @@ public final class SnapshotTaker {
   private boolean isSnapshotDue() {
     long applied = context.getLastApplied();
     return context.getLog().isCompactable(applied)
-        && files.logBytes() > Math.max(thresholdBytes, lastSnapshotBytes);
+        && files.totalSegmentBytes() > Math.max(thresholdBytes, lastSnapshotBytes);
   }
 
   private void startSnapshot() {
@@ -325,7 +325,7 @@ public final class SnapshotTaker {
         "Saved a snapshot of {} bytes at index {}. The Raft log now uses {} bytes.",
         writtenSnapshot.sizeBytes,
         writtenSnapshot.snapshot.index(),
-        files.logBytes());
+        files.totalSegmentBytes());
     completeSnapshotRequests();
   }
 

@@ -125,7 +125,7 @@ final class SyncedSnapshot extends Snapshot {
 
   @Override
   public Snapshot complete() {
-    snapshotStore.makeCurrentSnapshot(this);
+    snapshotStore.markAsCurrentSnapshot(this);
     return this;
   }
 

@@ -98,7 +98,7 @@ public final class SyncedSnapshotStore extends SnapshotStore {
    * Makes a fully written snapshot the current one. This wrapper exists so that {@link
    * SyncedSnapshot#complete} can call the protected {@link #completeSnapshot}.
    */
-  void makeCurrentSnapshot(SyncedSnapshot snapshot) {
+  void markAsCurrentSnapshot(SyncedSnapshot snapshot) {
     completeSnapshot(snapshot);
   }
 }

@@ -45,22 +45,22 @@ class LastContactTrackerTest {
   @Test
   void reportsRecentCommitOnlyForCurrentTerm() {
     tracker.recordLeaderCommitIndex(7, 40, false);
-    assertThat(tracker.hasLeaderCommittedWithin(7, WINDOW)).as("an earlier term's").isFalse();
+    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).as("an earlier term's").isFalse();
     tracker.recordLeaderCommitIndex(7, 40, false);
-    assertThat(tracker.hasLeaderCommittedWithin(7, WINDOW)).isFalse();
+    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isFalse();
     tracker.recordLeaderCommitIndex(7, 41, false);
-    assertThat(tracker.hasLeaderCommittedWithin(7, WINDOW)).isTrue();
+    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isTrue();
     tracker.recordLeaderCommitIndex(6, 50, false);
     tracker.recordLeaderCommitIndex(7, 41, false);
     clock.addAndGet(WINDOW.toNanos());
-    assertThat(tracker.hasLeaderCommittedWithin(7, WINDOW)).isTrue();
+    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isTrue();
     clock.incrementAndGet();
-    assertThat(tracker.hasLeaderCommittedWithin(7, WINDOW)).isFalse();
+    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isFalse();
     tracker.recordLeaderCommitIndex(7, 42, false);
-    assertThat(tracker.hasLeaderCommittedWithin(7, WINDOW)).isTrue();
-    assertThat(tracker.hasLeaderCommittedWithin(8, WINDOW)).isFalse();
+    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isTrue();
+    assertThat(tracker.hasLeaderCommittedEntryWithin(8, WINDOW)).isFalse();
     tracker.recordLeaderCommitIndex(8, 42, false);
-    assertThat(tracker.hasLeaderCommittedWithin(8, WINDOW)).isFalse();
+    assertThat(tracker.hasLeaderCommittedEntryWithin(8, WINDOW)).isFalse();
   }
 
   /**
@@ -70,9 +70,9 @@ class LastContactTrackerTest {
   @Test
   void repeatedReportOfSameCommitIndexDoesNotRefreshLastCommitTime() {
     tracker.recordLeaderCommitIndex(7, 40, true);
-    assertThat(tracker.hasLeaderCommittedWithin(7, WINDOW)).isTrue();
+    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isTrue();
     clock.addAndGet(WINDOW.toNanos() + 1);
     tracker.recordLeaderCommitIndex(7, 40, true);
-    assertThat(tracker.hasLeaderCommittedWithin(7, WINDOW)).isFalse();
+    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isFalse();
   }
 }

@@ -22,9 +22,9 @@ class ProbeHistoryTest {
       now += PROBE_INTERVAL;
       for (ProbeHistory direction : working) {
         direction.recordSuccess(now);
-        reported |= out.isOnlyWorkingDirection(in, now) || in.isOnlyWorkingDirection(out, now);
+        reported |= out.isWorkingWhileOppositeDirectionFails(in, now) || in.isWorkingWhileOppositeDirectionFails(out, now);
       }
-      reported |= out.isOnlyWorkingDirection(in, now) || in.isOnlyWorkingDirection(out, now);
+      reported |= out.isWorkingWhileOppositeDirectionFails(in, now) || in.isWorkingWhileOppositeDirectionFails(out, now);
     }
     return reported;
   }
@@ -34,7 +34,7 @@ class ProbeHistoryTest {
     assertThat(runProbeIntervals(20, out, in)).isFalse();
     assertThat(runProbeIntervals(9, out)).isFalse();
     assertThat(runProbeIntervals(1, out)).isTrue();
-    assertThat(in.isOnlyWorkingDirection(out, now)).isFalse();
+    assertThat(in.isWorkingWhileOppositeDirectionFails(out, now)).isFalse();
     assertThat(runProbeIntervals(1, in, out)).isFalse();
   }
 

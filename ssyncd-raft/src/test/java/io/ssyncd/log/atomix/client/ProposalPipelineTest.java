@@ -268,7 +268,7 @@ class ProposalPipelineTest {
   }
 
   @Test
-  void fatalErrorFailsOneCommandAndNextUsesNewClientSession() throws Exception {
+  void nextCommandUsesNewClientSessionAfterProtocolError() throws Exception {
     commands =
         request ->
             request.session() == 101

@@ -105,7 +105,7 @@ class WireFormatTest {
    * be validated beforehand.
    */
   @Test
-  void acceptsClientSessionsOnlyForKnownServiceAndConfig() {
+  void rejectsRaftClientSessionWithUnknownServiceNameOrConfig() {
     assertThat(
             StateMachineServiceType.isValidSessionRequest(
                 session("table", StateMachineServiceType.CONFIG)))
@@ -164,7 +164,7 @@ class WireFormatTest {
 
   /** Each nested list claims to have as many elements as there are bytes left in the message. */
   @Test
-  void nestedListsShareOneAllocationLimit() {
+  void nestedListsWithForgedSizesDoNotCauseLargeAllocation() {
     byte[] empty = serializer.encode(new ArrayList<>());
     ByteBuffer nested = ByteBuffer.allocate(400_000);
     while (nested.remaining() > empty.length + 2) {

@@ -90,7 +90,7 @@ class CommitIndexAdvancerTest {
   }
 
   @Test
-  void commitsFirstEntryOfTermDespiteLateResponses() throws Exception {
+  void commitsFirstEntryOfTermEvenIfAppendRequestsTimeOut() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       electWithAppendTimeouts(server, 1);
       awaitCommitted(server, 1, 1);

@@ -26,7 +26,7 @@ class LivenessWatchdogTest {
 
   /** With plain Atomix, the leader sends nothing to a reconnected member for up to a minute. */
   @Test
-  void resetsBackoffWhenMemberIsReachableAgain() throws Exception {
+  void leaderResetsRetryBackoffWhenFollowerIsReachableAgain() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       ServerThread thread = new ServerThread(server.context);
       Duration timeout = Duration.ofSeconds(10);

@@ -74,7 +74,7 @@ class InboundConnectionLimiterTest {
 
   /** When every connection comes from a different address, any of them may be evicted. */
   @Test
-  void evictsRandomlyWhenAllAddressesDiffer() {
+  void evictsRandomConnectionWhenAllComeFromDifferentAddresses() {
     int stayed = 0;
     for (int i = 0; i < 100; i++) {
       EmbeddedChannel member = acceptConnectionFrom("10.1.0." + i);

@@ -96,7 +96,7 @@ class KeyedTransportTest {
 
   /** The fake server accepts every handshake but sends no proof that it has the shared key. */
   @Test
-  void rejectsServerThatDoesNotProveKey() throws Exception {
+  void rejectsServerThatDoesNotProveItHasSharedKey() throws Exception {
     try (ServerSocket unused = startImpostor(HandshakeResponse.OK)) {
       Transport a = startWithKey("a", "k");
       awaitFailure(a, "b", "did not prove");
@@ -116,7 +116,7 @@ class KeyedTransportTest {
       Transport a = startWithKey("a", "k");
       awaitFailure(a, "b", "this is cluster other");
       assertThat(a.isClusterDissolved()).isFalse();
-      assertThat(a.notAMemberRejectionMessage()).isNull();
+      assertThat(a.reasonPeerRejectedThisHostAsNonMember()).isNull();
     }
   }
 
@@ -130,7 +130,7 @@ class KeyedTransportTest {
         startImpostor(HandshakeResponse.notAMemberRejection("empty the directory"))) {
       Transport a = startWithKey("a", "k");
       awaitFailure(a, "b", "cluster.allow");
-      assertThat(a.notAMemberRejectionMessage())
+      assertThat(a.reasonPeerRejectedThisHostAsNonMember())
           .contains("cluster.allow")
           .doesNotContain("directory");
       assertThat(a.isClusterDissolved()).isFalse();

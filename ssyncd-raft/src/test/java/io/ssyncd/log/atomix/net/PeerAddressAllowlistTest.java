@@ -30,11 +30,11 @@ class PeerAddressAllowlistTest {
     PeerAddressAllowlist allowed = new PeerAddressAllowlist("a", List.of(), members, resolver::add);
     allowed.refreshAddresses();
     resolver.remove().run();
-    assertThat(allowed.rejectionFor(from("127.0.0.1"))).isNull();
+    assertThat(allowed.rejectionIfAddressNotAllowed(from("127.0.0.1"))).isNull();
 
-    assertThat(allowed.rejectionFor(from("192.0.2.1"))).isNotNull();
+    assertThat(allowed.rejectionIfAddressNotAllowed(from("192.0.2.1"))).isNotNull();
 
     assertThat(resolver).as("it is looked up anew").hasSize(1);
-    assertThat(allowed.rejectionFor(from("127.0.0.1"))).isNull();
+    assertThat(allowed.rejectionIfAddressNotAllowed(from("127.0.0.1"))).isNull();
   }
 }

@@ -321,7 +321,7 @@ class TransportTest {
   }
 
   @Test
-  void distinguishesTlsOnPlainTextPortFromGarbage() throws Exception {
+  void plainTextServerTellsTlsClientAboutTlsMismatch() throws Exception {
     Transport b = start("b");
     try (Socket socket = connect("b")) {
       socket.getOutputStream().write(new byte[] {0x16, 3, 1, 2, 0, 1, 0, 1, (byte) 0xfc, 3, 3});
@@ -354,8 +354,8 @@ class TransportTest {
     await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
     await()
         .atMost(SECOND.multipliedBy(10))
-        .until(() -> nonMember.notAMemberRejectionMessage() != null);
-    assertThat(nonMember.notAMemberRejectionMessage())
+        .until(() -> nonMember.reasonPeerRejectedThisHostAsNonMember() != null);
+    assertThat(nonMember.reasonPeerRejectedThisHostAsNonMember())
         .contains("127.0.0.3")
         .contains("cluster.allow");
     assertThat(here.counters().snapshot().get("not_allowed")).isPositive();
@@ -378,11 +378,11 @@ class TransportTest {
     await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
     await()
         .atMost(SECOND.multipliedBy(10))
-        .until(() -> nonMember.notAMemberRejectionMessage() != null);
-    assertThat(nonMember.notAMemberRejectionMessage()).contains("c is not a member");
+        .until(() -> nonMember.reasonPeerRejectedThisHostAsNonMember() != null);
+    assertThat(nonMember.reasonPeerRejectedThisHostAsNonMember()).contains("c is not a member");
     here.setMembers(members);
     await().atMost(SECOND.multipliedBy(10)).until(() -> isEchoSuccessful(nonMember, "a"));
-    assertThat(nonMember.notAMemberRejectionMessage()).isNull();
+    assertThat(nonMember.reasonPeerRejectedThisHostAsNonMember()).isNull();
     // Removing member c makes its requests fail again.
     members.remove("c");
     here.setMembers(members);

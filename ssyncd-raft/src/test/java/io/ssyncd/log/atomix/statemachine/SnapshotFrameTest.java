@@ -61,7 +61,7 @@ class SnapshotFrameTest {
   }
 
   @Test
-  void drainVerifiesChecksumOfUnreadBytes() throws Exception {
+  void detectsCorruptionInSkippedBytes() throws Exception {
     byte[] intactFrame = frame(random(100_000));
     intactFrame[intactFrame.length - 20] ^= 1;
     HeapBuffer buffer = HeapBuffer.wrap(intactFrame);

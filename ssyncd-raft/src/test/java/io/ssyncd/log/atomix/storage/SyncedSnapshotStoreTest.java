@@ -180,7 +180,7 @@ class SyncedSnapshotStoreTest {
 
   /** Whenever the power fails, the newest file with a final snapshot name must be complete. */
   @Test
-  void renamesSnapshotWhenCompleteAndDeletesOldOneAfterSync() throws Exception {
+  void renamesCompleteSnapshotAndSyncsBeforeDeletingOldOne() throws Exception {
     List<List<String>> seen = new ArrayList<>();
     List<byte[]> contents = new ArrayList<>();
     try (StandaloneRaftServer server = open("c")) {

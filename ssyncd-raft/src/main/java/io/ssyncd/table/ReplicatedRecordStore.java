@@ -22,12 +22,12 @@ import org.jspecify.annotations.Nullable;
  * and the name, because creating a {@link Scope} for every key would dominate the cost. Not
  * thread-safe.
  */
-final class RecordsByScope {
+final class ReplicatedRecordStore {
   private final Map<Kind, Map<String, ScopeRecordStore>> byKind = new EnumMap<>(Kind.class);
 
   private final ByteBuffer encodeBuffer = ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES);
 
-  RecordsByScope() {
+  ReplicatedRecordStore() {
     for (Kind kind : Kind.values()) {
       byKind.put(kind, new HashMap<>());
     }
