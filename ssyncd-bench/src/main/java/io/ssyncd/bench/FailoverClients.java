@@ -70,7 +70,10 @@ final class FailoverClients implements AutoCloseable {
         from.callInNamespace(
             () ->
                 scheduler.scheduleAtFixedRate(
-                    this::submitRequestFromRandomClient, 0, REQUEST_INTERVAL_MS, TimeUnit.MILLISECONDS));
+                    this::submitRequestFromRandomClient,
+                    0,
+                    REQUEST_INTERVAL_MS,
+                    TimeUnit.MILLISECONDS));
   }
 
   private void submitRequestFromRandomClient() {

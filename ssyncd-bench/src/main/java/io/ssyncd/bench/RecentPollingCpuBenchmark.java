@@ -79,7 +79,8 @@ final class RecentPollingCpuBenchmark {
       throws IOException, InterruptedException {
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember member = cluster.start().awaitLeader();
-      cluster.awaitThat("all entries collected", () -> countRecentEntries(member) == expectedEntryCount);
+      cluster.awaitThat(
+          "all entries collected", () -> countRecentEntries(member) == expectedEntryCount);
       double first = measureCpuUsageAsFractionOfOneCore(member, WARM_UP_SECONDS);
       double before = expectedEntryCount == 0 ? 0 : fetchXtRecentPollCount();
       double steady = measureCpuUsageAsFractionOfOneCore(member, SECONDS);

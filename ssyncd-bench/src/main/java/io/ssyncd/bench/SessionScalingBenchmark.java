@@ -130,8 +130,7 @@ final class SessionScalingBenchmark {
     long before = countCompletedPurges(leader);
     try (ReplicationGapMonitor gapMonitor =
         new ReplicationGapMonitor(cluster, leader, "during" + sessionCount)) {
-      CompletableFuture<Void> purge =
-          CompletableFuture.runAsync(() -> triggerRaftSnapshot(leader));
+      CompletableFuture<Void> purge = CompletableFuture.runAsync(() -> triggerRaftSnapshot(leader));
       cluster.awaitThat("the purge is committed", () -> countCompletedPurges(leader) > before);
       gapMonitor.reset();
       long start = System.nanoTime();

@@ -74,7 +74,8 @@ public interface DatasetDriver {
   /**
    * Takes a snapshot of the live dataset, even if it has been taken offline.
    *
-   * @return the approximate number of bytes changed since {@code baseSnapshot}; 0 only if nothing changed
+   * @return the approximate number of bytes changed since {@code baseSnapshot}; 0 only if nothing
+   *     changed
    */
   long takeSnapshot(GenerationName name, @Nullable GenerationName baseSnapshot) throws IOException;
 

@@ -24,7 +24,8 @@ public interface Datasets extends AutoCloseable {
    * @param restartIfAlreadyStarted whether to start over if the dataset is already replicated; the
    *     other members then keep their old replicas as separate copies for the operator
    */
-  Generation startReplication(String datasetName, boolean restartIfAlreadyStarted) throws IOException;
+  Generation startReplication(String datasetName, boolean restartIfAlreadyStarted)
+      throws IOException;
 
   /**
    * Makes the leader take a snapshot of the named dataset now, if the data has changed. Returns the

@@ -245,10 +245,11 @@ public final class TreeRules {
     return 3 * text.length() > maxBytes && Bytes.utf8(text).length() > maxBytes;
   }
 
-  private static void rejectAsUnsafeUnless(boolean condition, String path, String problemDescription)
-      throws RefusedException {
+  private static void rejectAsUnsafeUnless(
+      boolean condition, String path, String problemDescription) throws RefusedException {
     if (!condition) {
-      throw new RefusedException(RefusalReason.UNSAFE, replaceControlCharacters(path) + " " + problemDescription);
+      throw new RefusedException(
+          RefusalReason.UNSAFE, replaceControlCharacters(path) + " " + problemDescription);
     }
   }
 

@@ -57,7 +57,7 @@ public record NodeStatus(
     List<Warning> warnings,
     List<String> awaited) {
 
-  /** Creates a status in which no member blocks a cluster upgrade, so {@link #awaited} is empty. */
+  /** Creates a status with an empty list of members that may still run an older release. */
   public NodeStatus(
       String node,
       String role,

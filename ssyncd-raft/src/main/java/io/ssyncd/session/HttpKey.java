@@ -42,7 +42,8 @@ public record HttpKey(String farm, long listener, long service, Bytes key)
 
   static void requireUnsigned32BitId(String fieldName, long id) {
     if (id < 0 || id > MAX_ID) {
-      throw new IllegalArgumentException(fieldName + " must be an unsigned 32-bit number, but is " + id);
+      throw new IllegalArgumentException(
+          fieldName + " must be an unsigned 32-bit number, but is " + id);
     }
   }
 

@@ -43,7 +43,9 @@ final class DeletionHistory {
         && command.operation() instanceof Entry.Operation.Clear clear
         && clear.kind().isProxy()) {
       recordDeletion(
-          clearedAtMsByFarm, clear.scope() == null ? ALL_FARMS : clear.scope().name(), proposedAtMs);
+          clearedAtMsByFarm,
+          clear.scope() == null ? ALL_FARMS : clear.scope().name(),
+          proposedAtMs);
     }
   }
 

@@ -63,8 +63,7 @@ public final class SavedTableReader {
     header = new SavedTable(cluster, member, index, epoch, savedAtMs, http, recent, digest, others);
   }
 
-  private void readRecordCountsOfAdditionalKinds(Map<Kind, Long> countsByKind)
-      throws IOException {
+  private void readRecordCountsOfAdditionalKinds(Map<Kind, Long> countsByKind) throws IOException {
     int count = from.readU8("number of record kinds besides http and recent");
     for (int i = 0; i < count; i++) {
       int code = from.readU8("kind");

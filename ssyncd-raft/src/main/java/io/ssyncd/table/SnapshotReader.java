@@ -140,8 +140,7 @@ final class SnapshotReader {
     return flag == 1;
   }
 
-  private void readFeedListInto(String description, Collection<Feed> feeds)
-      throws IOException {
+  private void readFeedListInto(String description, Collection<Feed> feeds) throws IOException {
     int count = from.readCount("number of " + description);
     for (int i = 0; i < count; i++) {
       Kind kind = Kind.ofCode(from.readU8(description));

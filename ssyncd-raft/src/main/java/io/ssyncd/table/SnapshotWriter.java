@@ -167,8 +167,8 @@ final class SnapshotWriter implements StateMachine.Snapshot {
    * mismatch must not be stored, because no member could load it and the log entries that it
    * replaces would be deleted.
    */
-  private static void verifyWrittenRecordsMatchDigest(PackedRecordList recordList, long writtenHashSum)
-      throws IOException {
+  private static void verifyWrittenRecordsMatchDigest(
+      PackedRecordList recordList, long writtenHashSum) throws IOException {
     if (writtenHashSum != recordList.sumOfRecordHashes()) {
       throw new IOException(
           "the records of "

@@ -7,7 +7,8 @@ import java.util.List;
 
 /**
  * A test network in which each balancer has its own network namespace and kernel tables. A bridge
- * in a separate namespace connects them. Requires root; see {@link NetworkNamespace#isRunningAsRoot}.
+ * in a separate namespace connects them. Requires root; see {@link
+ * NetworkNamespace#isRunningAsRoot}.
  */
 public final class BalancerNetwork implements AutoCloseable {
   /** Prefix of all IP addresses in this network. The balancers use the lowest host numbers. */

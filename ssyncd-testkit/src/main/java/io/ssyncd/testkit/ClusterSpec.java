@@ -62,7 +62,8 @@ public final class ClusterSpec {
   /**
    * Sets the members listed in one member's configuration file. By default all members are listed.
    */
-  public ClusterSpec setMembersListedInConfigFile(String memberToConfigure, String... listedMembers) {
+  public ClusterSpec setMembersListedInConfigFile(
+      String memberToConfigure, String... listedMembers) {
     configuredMembers.put(memberToConfigure, List.of(listedMembers));
     return this;
   }

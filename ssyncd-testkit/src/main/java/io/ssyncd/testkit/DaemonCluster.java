@@ -70,7 +70,8 @@ public final class DaemonCluster implements AutoCloseable {
           Optional.of(files.clockOffsetFile())
               .filter(any -> spec.movableClocks)
               .map(MovableClock::create);
-      Map<String, String> clockEnvironment = clock.map(MovableClock::environmentVariables).orElse(Map.of());
+      Map<String, String> clockEnvironment =
+          clock.map(MovableClock::environmentVariables).orElse(Map.of());
       Map<String, MemberPound> pounds = new TreeMap<>();
       spec.farms.forEach(
           (farm, what) ->
@@ -256,7 +257,9 @@ public final class DaemonCluster implements AutoCloseable {
         count + " records of " + recordKind + " " + farmTableOrMap + " in all equal tables",
         () ->
             firstStatusIfAllMembersHaveSameState(statuses())
-                .filter(s -> s.path("sessions").path(recordKind).path(farmTableOrMap).asInt() == count));
+                .filter(
+                    s ->
+                        s.path("sessions").path(recordKind).path(farmTableOrMap).asInt() == count));
   }
 
   private Optional<JsonNode> firstStatusIfAllMembersHaveSameState(List<JsonNode> statuses) {

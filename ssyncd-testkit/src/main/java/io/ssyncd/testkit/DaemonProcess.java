@@ -108,7 +108,8 @@ public final class DaemonProcess implements AutoCloseable {
   public int awaitExit() {
     try {
       if (!process.waitFor(EXIT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
-        throw new AssertionError("pid " + pid() + " did not end within " + EXIT_TIMEOUT + readLogTail(60));
+        throw new AssertionError(
+            "pid " + pid() + " did not end within " + EXIT_TIMEOUT + readLogTail(60));
       }
       return process.exitValue();
     } catch (InterruptedException e) {

@@ -113,10 +113,12 @@ public final class KeepalivedExample {
             "vrrp_notify_fifo /run/ssyncd/keepalived.fifo",
             "vrrp_notify_fifo " + notifyFifoPath(directory));
     text =
-        replaceOrThrowIfAbsent(text, " process ssyncd\n", formatTrackProcessConfig(directory + "-java"));
+        replaceOrThrowIfAbsent(
+            text, " process ssyncd\n", formatTrackProcessConfig(directory + "-java"));
     if (text.contains(" process pound\n")) {
       text =
-          replaceOrThrowIfAbsent(text, " process pound\n", formatTrackProcessConfig(directory + "-pound"));
+          replaceOrThrowIfAbsent(
+              text, " process pound\n", formatTrackProcessConfig(directory + "-pound"));
     }
     if (text.contains("track_file {")) {
       text =

@@ -13,8 +13,8 @@ import java.util.TreeMap;
 /**
  * A test network around layer 4 balancers that forward packets with kernel rules. It provides a
  * client namespace, a namespace with two backends, and a movable VIP. The addresses match
- * deploy/examples/nftables-farm.nft. Requires root; see {@link NetworkNamespace#isRunningAsRoot}. Not
- * thread-safe.
+ * deploy/examples/nftables-farm.nft. Requires root; see {@link NetworkNamespace#isRunningAsRoot}.
+ * Not thread-safe.
  */
 public final class L4Farm implements AutoCloseable {
   /** The IPv4 and IPv6 client subnets. All of their addresses are local to the client namespace. */

@@ -111,10 +111,20 @@ public final class LegacyMasterSimulator implements AutoCloseable {
 
   /** Adds or refreshes a session and sends the change to all backups. */
   public synchronized LegacyMasterSimulator putSession(
-      String farm, int listener, int service, int backend, String key, String backendIp, long lastAccessSeconds) {
-    byte[] add = sessionFrame(2, farm, listener, service, backend, key, backendIp, lastAccessSeconds);
+      String farm,
+      int listener,
+      int service,
+      int backend,
+      String key,
+      String backendIp,
+      long lastAccessSeconds) {
+    byte[] add =
+        sessionFrame(2, farm, listener, service, backend, key, backendIp, lastAccessSeconds);
     boolean isNew = sessions.put(sessionMapKey(farm, listener, service, key), add) == null;
-    broadcast(isNew ? add : sessionFrame(4, farm, listener, service, backend, key, backendIp, lastAccessSeconds));
+    broadcast(
+        isNew
+            ? add
+            : sessionFrame(4, farm, listener, service, backend, key, backendIp, lastAccessSeconds));
     return this;
   }
 

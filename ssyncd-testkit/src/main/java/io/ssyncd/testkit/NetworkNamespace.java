@@ -152,7 +152,8 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   /** Sends UDP packets from a local address to the discard port of the same address. */
-  public void sendUdpPacketsToSelf(String address, int count) throws IOException, InterruptedException {
+  public void sendUdpPacketsToSelf(String address, int count)
+      throws IOException, InterruptedException {
     run(
         "bash",
         "-c",

@@ -44,13 +44,12 @@ public final class PoundTraffic {
    *     spaces or line breaks
    * @return the status line, or an empty string if the connection closed without one
    */
-  static String fetchStatusLine(Farm farm, int listener, int service, byte[] key) throws IOException {
+  static String fetchStatusLine(Farm farm, int listener, int service, byte[] key)
+      throws IOException {
     Farm.Listener at = farm.listeners().get(Math.max(0, listener));
     Farm.Service to = (listener < 0 ? farm.globalServices() : at.services()).get(service);
     String path =
-        listener < 0
-            ? to.urlPrefixAmongGlobalServices(service)
-            : to.urlPrefixInListener(service);
+        listener < 0 ? to.urlPrefixAmongGlobalServices(service) : to.urlPrefixInListener(service);
     String response = fetchResponse(new InetSocketAddress(at.address(), at.port()), to, path, key);
     return response.lines().findFirst().orElse("");
   }

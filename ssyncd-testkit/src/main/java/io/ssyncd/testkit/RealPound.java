@@ -156,7 +156,11 @@ public final class RealPound implements PoundProcess {
       return backend;
     }
     Farm.Backend found =
-        new Farm.Backend(backend.address(), findFreePort(backend.address()), backend.priority(), backend.disabled());
+        new Farm.Backend(
+            backend.address(),
+            findFreePort(backend.address()),
+            backend.priority(),
+            backend.disabled());
     backends.start(found);
     return found;
   }

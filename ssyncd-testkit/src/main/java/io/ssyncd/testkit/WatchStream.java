@@ -57,7 +57,8 @@ public final class WatchStream implements AutoCloseable {
             .getBytes(StandardCharsets.UTF_8);
     channel.write(ByteBuffer.wrap(request));
     WatchStream stream = new WatchStream(channel);
-    Thread reader = new Thread(() -> stream.readEventsUntilClosed(listener), "watch " + controlSocket);
+    Thread reader =
+        new Thread(() -> stream.readEventsUntilClosed(listener), "watch " + controlSocket);
     reader.setDaemon(true);
     reader.start();
     stream.firstItemReceived.join();

@@ -166,7 +166,10 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
     for (CountItem scope : report.recordCountsPerFarmOrTable()) {
       lines.add(
           "%s %s: %d"
-              .formatted(scope.recordKind(), TerminalEscaper.escape(scope.farmOrTableName()), scope.count()));
+              .formatted(
+                  scope.recordKind(),
+                  TerminalEscaper.escape(scope.farmOrTableName()),
+                  scope.count()));
     }
     report.notes().forEach(note -> lines.add("note: " + TerminalEscaper.escape(note)));
     return lines;

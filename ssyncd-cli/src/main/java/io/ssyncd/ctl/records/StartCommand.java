@@ -35,8 +35,7 @@ public final class StartCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = sendStartRequest(context);
-    boolean wasStopped =
-        new StartStopResponse(response.result()).wasReplicationOffBeforeRequest();
+    boolean wasStopped = new StartStopResponse(response.result()).wasReplicationOffBeforeRequest();
     if (context.isJson()) {
       context.printVersionedJson(response.result());
     } else {

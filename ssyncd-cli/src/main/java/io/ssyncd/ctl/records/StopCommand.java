@@ -33,8 +33,7 @@ public final class StopCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = context.sendRequest(feed.buildRequest("stop"));
-    boolean wasStopped =
-        new StartStopResponse(response.result()).wasReplicationOffBeforeRequest();
+    boolean wasStopped = new StartStopResponse(response.result()).wasReplicationOffBeforeRequest();
     if (context.isJson()) {
       context.printVersionedJson(response.result());
     } else if (wasStopped) {
@@ -43,7 +42,9 @@ public final class StopCommand extends BaseCommand {
           "Replication of " + feed + " was already stopped.");
     } else {
       context.printTerminalOrLegacyText(
-          feed.isPoundFarm() ? "http farm removed" : "stopping " + feed.recordKind() + " sync service\n",
+          feed.isPoundFarm()
+              ? "http farm removed"
+              : "stopping " + feed.recordKind() + " sync service\n",
           "Stopped replicating " + feed + ".");
     }
     return response.exitCode();

@@ -60,7 +60,8 @@ final class WriteReportPrinter {
    * Returns the requested record kinds, plus any other kinds that the daemon included for {@code
    * write all}.
    */
-  private static Set<String> recordKindsCoveredByReport(WriteResponse report, ArrayNode requestedRecordKinds) {
+  private static Set<String> recordKindsCoveredByReport(
+      WriteResponse report, ArrayNode requestedRecordKinds) {
     Set<String> written = new LinkedHashSet<>();
     requestedRecordKinds.forEach(kind -> written.add(kind.asText()));
     report.reportsPerFarmOrTable().forEach(scope -> written.add(scope.recordKind()));

@@ -54,7 +54,8 @@ final class SavedSnapshotFile {
    *
    * @throws UnusableSnapshotException if the file is corrupt; the message gives the position
    */
-  static SavedTable readWithoutWrappingIoErrors(Path file, Consumer<SessionRecord> recordConsumer) throws IOException {
+  static SavedTable readWithoutWrappingIoErrors(Path file, Consumer<SessionRecord> recordConsumer)
+      throws IOException {
     try (InputStream in = new BufferedInputStream(Files.newInputStream(file))) {
       SavedTableReader reader = new SavedTableReader(in);
       List<SessionRecord> batch = reader.next();

@@ -71,7 +71,8 @@ final class SnapshotSaveCommand extends BaseCommand {
           Files.createTempFile(
               Objects.requireNonNull(target.getParent()), target.getFileName() + ".", ".part");
       DaemonResponse response = downloadSnapshot(context, temporaryFile);
-      SavedTable unused = SavedSnapshotFile.readWithoutWrappingIoErrors(temporaryFile, record -> {});
+      SavedTable unused =
+          SavedSnapshotFile.readWithoutWrappingIoErrors(temporaryFile, record -> {});
       Files.move(
           temporaryFile,
           target,

@@ -54,7 +54,10 @@ public final class DigestCommand extends BaseCommand {
     appendDigestComparisonRow(out, "all", "", report.memberDigests());
     for (FarmOrTableDigests scope : report.digestsPerFarmOrTable()) {
       appendDigestComparisonRow(
-          out, scope.recordKind(), TerminalEscaper.escape(scope.farmOrTableName()), scope.memberDigests());
+          out,
+          scope.recordKind(),
+          TerminalEscaper.escape(scope.farmOrTableName()),
+          scope.memberDigests());
     }
     return out.toString();
   }

@@ -61,7 +61,8 @@ public final class DiffText {
   }
 
   private static String formatRecordKey(RecordView record) {
-    String scope = record.recordKind() + " " + TerminalEscaper.escape(record.farmOrTableName()) + ": ";
+    String scope =
+        record.recordKind() + " " + TerminalEscaper.escape(record.farmOrTableName()) + ": ";
     if (!record.hasKey()) {
       return scope + record.address();
     }

@@ -41,7 +41,9 @@ public final class FileSetText {
         if (!member.problem().isEmpty()) {
           out.append(
               WordWrapper.wrap(
-                  "! " + ColumnText.abbreviateName(member.memberName()) + ": ", "  ", member.problem()));
+                  "! " + ColumnText.abbreviateName(member.memberName()) + ": ",
+                  "  ",
+                  member.problem()));
         }
       }
     }

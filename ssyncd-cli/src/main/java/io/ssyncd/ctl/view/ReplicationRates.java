@@ -31,13 +31,15 @@ public record ReplicationRates(
     Map<String, Long> earlier = new HashMap<>();
     before
         .localChangeSourceStatuses()
-        .forEach(feed -> earlier.put(formatKindAndFarmOrTableName(feed), feed.eventCount().orElse(0)));
+        .forEach(
+            feed -> earlier.put(formatKindAndFarmOrTableName(feed), feed.eventCount().orElse(0)));
     Map<String, Double> events = new HashMap<>();
     for (SourceView feed : after.localChangeSourceStatuses()) {
       long now = feed.eventCount().orElse(0);
       events.put(
           formatKindAndFarmOrTableName(feed),
-          increasePerSecond(earlier.getOrDefault(formatKindAndFarmOrTableName(feed), now), now, seconds));
+          increasePerSecond(
+              earlier.getOrDefault(formatKindAndFarmOrTableName(feed), now), now, seconds));
     }
     return new ReplicationRates(
         interval,

@@ -138,7 +138,8 @@ public final class TopScreenFormatter {
 
   private List<FarmOrTableRow> buildRowsSortedByRecordCount() {
     Map<String, SourceView> feeds = new HashMap<>();
-    top.localChangeSourceStatuses().forEach(feed -> feeds.put(ReplicationRates.formatKindAndFarmOrTableName(feed), feed));
+    top.localChangeSourceStatuses()
+        .forEach(feed -> feeds.put(ReplicationRates.formatKindAndFarmOrTableName(feed), feed));
     List<FarmOrTableRow> all = new ArrayList<>();
     for (ScopeCount scope : top.recordCountsPerFarmOrTable()) {
       SourceView feed = feeds.remove(ReplicationRates.formatKindAndFarmOrTableName(scope));

@@ -64,7 +64,8 @@ final class FileSetJson {
     ArrayNode list = JSON.arrayNode();
     for (FileSetStatus set : sets) {
       FileSetVersion current = set.current();
-      ObjectNode node = list.addObject().put("name", set.set().name()).put("equal", isInSyncOnAllMembers(set));
+      ObjectNode node =
+          list.addObject().put("name", set.set().name()).put("equal", isInSyncOnAllMembers(set));
       node.put("number", current == null ? null : current.number());
       node.put("at", current == null ? null : formatTime(current.atMs()));
       node.put("author", current == null ? null : current.author());

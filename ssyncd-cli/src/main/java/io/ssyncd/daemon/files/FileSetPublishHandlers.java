@@ -125,7 +125,9 @@ final class FileSetPublishHandlers {
                 reply);
         reply.sendResult(
             ExitCode.OK,
-            FileSetJson.versionAsTopLevelJson(written).put("set", name).put("result", "last-known"));
+            FileSetJson.versionAsTopLevelJson(written)
+                .put("set", name)
+                .put("result", "last-known"));
         return;
       }
       long version = request.path("number").asLong();

@@ -31,8 +31,7 @@ final class SinkMetrics {
                             state ->
                                 new Point(
                                     feed.sink().state().equals(state) ? 1 : 0,
-                                    MetricsBuilder.labelsOf(feed.feed())
-                                        .add("state", state)))));
+                                    MetricsBuilder.labelsOf(feed.feed()).add("state", state)))));
     builder.gauge(
         "ssyncd_sink_state_since_timestamp_seconds",
         "Unix time at which ssyncd_sink_state last changed.",

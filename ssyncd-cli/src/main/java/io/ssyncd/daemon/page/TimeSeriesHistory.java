@@ -55,18 +55,23 @@ final class TimeSeriesHistory {
     step = currentStep;
     at = now;
     seriesByName.forEach(
-        (name, each) -> each[STEPS - 1] = clampToStorableRange(valuesBySeriesName.getOrDefault(name, 0L)));
+        (name, each) ->
+            each[STEPS - 1] = clampToStorableRange(valuesBySeriesName.getOrDefault(name, 0L)));
     seriesByName
         .entrySet()
         .removeIf(
-            each -> !valuesBySeriesName.containsKey(each.getKey()) && hasNoPositiveValue(each.getValue()));
+            each ->
+                !valuesBySeriesName.containsKey(each.getKey())
+                    && hasNoPositiveValue(each.getValue()));
     valuesBySeriesName.entrySet().stream()
         .filter(each -> !seriesByName.containsKey(each.getKey()))
         .sorted(TOTALS_THEN_LARGEST_FIRST)
         .limit(MAX_SERIES - seriesByName.size())
         .forEach(each -> seriesByName.put(each.getKey(), newSeries(each.getValue())));
     omittedSeries =
-        valuesBySeriesName.keySet().stream().filter(name -> !seriesByName.containsKey(name)).count();
+        valuesBySeriesName.keySet().stream()
+            .filter(name -> !seriesByName.containsKey(name))
+            .count();
   }
 
   private static boolean hasNoPositiveValue(int[] values) {

@@ -48,7 +48,8 @@ final class ClusterSection {
    * @return empty if the name is not in the member list, in which case a configuration error has
    *     been recorded
    */
-  Optional<LogConfig> read(ConfigSection cluster, ConfigSection rootSection, String memberName, Path dataDir) {
+  Optional<LogConfig> read(
+      ConfigSection cluster, ConfigSection rootSection, String memberName, Path dataDir) {
     String name = cluster.string("name", "ssyncd");
     SortedMap<String, LogConfig.MemberAddress> members = readMembers(cluster);
     Duration election =
@@ -95,7 +96,8 @@ final class ClusterSection {
       return Optional.empty();
     }
     LogConfig plain =
-        new LogConfig(memberName, dataDir.resolve("log"), name, members, election, heartbeat, durability)
+        new LogConfig(
+                memberName, dataDir.resolve("log"), name, members, election, heartbeat, durability)
             .withAllow(allow);
     return Optional.of(tls.map(plain::withTls).or(() -> key.map(plain::withKey)).orElse(plain));
   }

@@ -30,12 +30,14 @@ final class DataSection {
   /**
    * Reads and validates the configuration section {@code data}.
    *
-   * @param clusterConfig the cluster configuration; null if this node is not in the member list, which has
-   *     already been recorded as an error
+   * @param clusterConfig the cluster configuration; null if this node is not in the member list,
+   *     which has already been recorded as an error
    * @param reservedPaths the paths already used by the daemon's own files and by file sets
    */
   static DataConfig read(
-      ConfigSection data, @Nullable LogConfig clusterConfig, ReplicatedPathValidator reservedPaths) {
+      ConfigSection data,
+      @Nullable LogConfig clusterConfig,
+      ReplicatedPathValidator reservedPaths) {
     int port = data.integer("port", 7778, 1, 65535);
     if (clusterConfig != null && clusterConfig.self().port() == port) {
       data.wrong(

@@ -126,7 +126,8 @@ final class FilesSection {
   private List<String> readMembers(ConfigSection fileSetSection) {
     List<String> members = fileSetSection.strings("members", List.of());
     if (members.isEmpty() && fileSetSection.has("members")) {
-      fileSetSection.wrong("members", "is empty; remove it to replicate the file set to all balancers");
+      fileSetSection.wrong(
+          "members", "is empty; remove it to replicate the file set to all balancers");
     }
     Set<String> seen = new HashSet<>();
     for (String member : members) {
@@ -138,7 +139,8 @@ final class FilesSection {
             "members",
             "names " + member + ", which is not in cluster.members: " + log.members().keySet());
       } else if (known != null && known.witness()) {
-        fileSetSection.wrong("members", "names " + member + ", which is a witness and cannot hold files");
+        fileSetSection.wrong(
+            "members", "names " + member + ", which is a witness and cannot hold files");
       }
     }
     return members;
@@ -191,7 +193,8 @@ final class FilesSection {
     }
     for (String each : only) {
       if (each.length() > MAX_PATTERN_LENGTH) {
-        fileSetSection.wrong("only", "has a pattern of more than " + MAX_PATTERN_LENGTH + " characters");
+        fileSetSection.wrong(
+            "only", "has a pattern of more than " + MAX_PATTERN_LENGTH + " characters");
       } else if (each.contains(" ")) {
         fileSetSection.wrong(
             "only",
@@ -239,7 +242,8 @@ final class FilesSection {
                 + ": write the pattern relative to the file set's path, such as \"cache/\" or"
                 + " \"*.state\"");
       } else if (each.length() > MAX_PATTERN_LENGTH) {
-        fileSetSection.wrong("exclude", "has a pattern of more than " + MAX_PATTERN_LENGTH + " characters");
+        fileSetSection.wrong(
+            "exclude", "has a pattern of more than " + MAX_PATTERN_LENGTH + " characters");
       }
     }
     return exclude;

@@ -34,7 +34,9 @@ record KindSection(
   private static final Duration MAX_STANDBY_SYNC_INTERVAL = Duration.ofHours(1);
 
   static KindSection read(Kind kind, ConfigSection section) {
-    return kind.isProxy() ? readPoundSection(kind, section) : readXtRecentOrNftablesSection(kind, section);
+    return kind.isProxy()
+        ? readPoundSection(kind, section)
+        : readXtRecentOrNftablesSection(kind, section);
   }
 
   /**

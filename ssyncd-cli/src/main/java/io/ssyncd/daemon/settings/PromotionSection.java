@@ -25,7 +25,9 @@ final class PromotionSection {
     List<Kind> write = new ArrayList<>();
     for (String word : promotion.strings("write", words)) {
       Optional<Kind> kind =
-          RecordKinds.readersByKind().keySet().stream().filter(k -> k.word().equals(word)).findFirst();
+          RecordKinds.readersByKind().keySet().stream()
+              .filter(k -> k.word().equals(word))
+              .findFirst();
       kind.ifPresentOrElse(
           write::add,
           () ->

@@ -57,7 +57,8 @@ class ResponseViewsTest {
 
   @Test
   void removedRecordCountsKeepOrderOfJsonResponse() throws IOException {
-    assertThat(new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).removedRecordCountsByTableOrMap())
+    assertThat(
+            new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).removedRecordCountsByTableOrMap())
         .containsExactly(entry("z", 2L), entry("a", 1L));
   }
 }

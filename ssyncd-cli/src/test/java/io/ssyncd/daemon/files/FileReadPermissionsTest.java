@@ -54,7 +54,9 @@ class FileReadPermissionsTest {
     FileReadPermissions readers =
         new FileReadPermissions(dir.resolve("none"), new Manifest(List.of(file)));
     assertThat(readers.effectiveReadPermissionBits(file)).isZero();
-    assertThat(new FileReadPermissions(dir, Manifest.EMPTY).effectiveReadPermissionBits(file("d/f", 0644)))
+    assertThat(
+            new FileReadPermissions(dir, Manifest.EMPTY)
+                .effectiveReadPermissionBits(file("d/f", 0644)))
         .isZero();
   }
 }

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  * @param epoch identifies the leader that wrote it, by the Raft log index at which its leadership
  *     began
  * @param liveMember the name of that leader, on which the dataset is live (writable)
- * @param liveDatasetId the ZFS GUID or btrfs UUID that distinguishes the live dataset from other data at
- *     the same location
+ * @param liveDatasetId the ZFS GUID or btrfs UUID that distinguishes the live dataset from other
+ *     data at the same location
  * @param origin a description of how the dataset went live
  * @param generations the retained snapshots, oldest first; each descends from the earlier ones.
  *     Never empty
@@ -187,7 +187,9 @@ record DatasetCatalogue(
     all.put(
         liveMember,
         ReplicaState.ofNonDivergedReplica(
-            promotedSnapshot.isAfter(newestGeneration()) ? promotedSnapshot : newestGeneration(), null, nowMs));
+            promotedSnapshot.isAfter(newestGeneration()) ? promotedSnapshot : newestGeneration(),
+            null,
+            nowMs));
     all.remove(newLeader);
     String text =
         "went live from generation "

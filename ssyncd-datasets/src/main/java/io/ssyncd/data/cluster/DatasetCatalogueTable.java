@@ -42,7 +42,8 @@ final class DatasetCatalogueTable {
     return catalogues.get(datasetName);
   }
 
-  static byte[] encodeLogEntry(String datasetName, @Nullable DatasetCatalogue expected, DatasetCatalogue next) {
+  static byte[] encodeLogEntry(
+      String datasetName, @Nullable DatasetCatalogue expected, DatasetCatalogue next) {
     return DatasetCodec.encodeMessage(
         out -> {
           out.writeUTF(datasetName);

@@ -85,7 +85,8 @@ final class DatasetClusterAccess {
       throws IOException {
     Outcome outcome =
         BlockingWaits.awaitResult(
-                link.propose(Bytes.of(DatasetCatalogueTable.encodeLogEntry(datasetName, before, next))))
+                link.propose(
+                    Bytes.of(DatasetCatalogueTable.encodeLogEntry(datasetName, before, next))))
             .outcome();
     if (outcome == Outcome.STALE_EPOCH) {
       throw new IOException(

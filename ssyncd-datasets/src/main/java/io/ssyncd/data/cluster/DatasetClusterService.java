@@ -94,7 +94,8 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public Generation updateLocalReplica(String set) throws IOException {
-    return BlockingWaits.awaitResult(requireRunningSupervisor().requireWorker(set).submitPullSnapshot());
+    return BlockingWaits.awaitResult(
+        requireRunningSupervisor().requireWorker(set).submitPullSnapshot());
   }
 
   @Override

@@ -165,7 +165,8 @@ final class DatasetCodec {
     return in.readBoolean() ? readGeneration(in) : null;
   }
 
-  static List<SnapshotOffer.DatasetOrSubvolume> readDatasetsOrSubvolumes(DataInput in) throws IOException {
+  static List<SnapshotOffer.DatasetOrSubvolume> readDatasetsOrSubvolumes(DataInput in)
+      throws IOException {
     List<SnapshotOffer.DatasetOrSubvolume> parts = new ArrayList<>();
     for (int left = in.readUnsignedShort(); left > 0; left--) {
       SnapshotOffer.DatasetOrSubvolume part =

@@ -27,8 +27,8 @@ record DatasetMemberStatus(int port, SortedMap<String, LocalCopyState> stateByDa
    *
    * @param writable whether the dataset is writable on the member
    * @param failing whether the member's last replication cycle failed
-   * @param failingAndHasNoSnapshot whether that cycle failed and the member has no complete snapshot
-   *     on disk
+   * @param failingAndHasNoSnapshot whether that cycle failed and the member has no complete
+   *     snapshot on disk
    * @param hasUnreplicatedPaths whether the dataset is writable on the member and has nested
    *     subvolumes or mounts that are not replicated
    */
@@ -49,7 +49,9 @@ record DatasetMemberStatus(int port, SortedMap<String, LocalCopyState> stateByDa
                 out.writeByte(
                     set.getValue().hasUnreplicatedPaths() ? 2 : set.getValue().writable() ? 1 : 0);
                 out.writeByte(
-                    set.getValue().failingAndHasNoSnapshot() ? 2 : set.getValue().failing() ? 1 : 0);
+                    set.getValue().failingAndHasNoSnapshot()
+                        ? 2
+                        : set.getValue().failing() ? 1 : 0);
               }
             }));
   }

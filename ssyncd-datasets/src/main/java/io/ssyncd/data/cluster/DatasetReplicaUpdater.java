@@ -86,7 +86,9 @@ final class DatasetReplicaUpdater {
     }
     Generation heldGeneration = local.findNewestCompleteGeneration(catalogue);
     if (catalogue.newestGeneration().isAfter(heldGeneration)
-        || catalogue.newestGeneration().isAfter(catalogue.newestCompleteGenerationOn(cluster.self))) {
+        || catalogue
+            .newestGeneration()
+            .isAfter(catalogue.newestCompleteGenerationOn(cluster.self))) {
       try (RemoteDatasetClient leader =
           connect(catalogue.liveMember(), catalogue.epoch(), cluster.throttle)) {
         Optional<OfferedGeneration> offered =
@@ -129,7 +131,9 @@ final class DatasetReplicaUpdater {
     try {
       fallback.pull(
           offered.offer(),
-          offer -> local.pullAndVerifySnapshot(new OfferedGeneration(offered.generation(), offer), catalogue));
+          offer ->
+              local.pullAndVerifySnapshot(
+                  new OfferedGeneration(offered.generation(), offer), catalogue));
       return offered.generation();
     } catch (IOException e) {
       // If the connection broke, remember the snapshot so that the next attempt resumes its

@@ -83,7 +83,8 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
         worker.map(its -> its.failures.sum()).orElse(0L));
   }
 
-  private List<DatasetStatus.Replica> replicaStatuses(String datasetName, DatasetCatalogue catalogue) {
+  private List<DatasetStatus.Replica> replicaStatuses(
+      String datasetName, DatasetCatalogue catalogue) {
     return cluster.nonWitnessMembers().stream()
         .filter(member -> !member.name().equals(catalogue.liveMember()))
         .map(member -> replicaStatus(datasetName, catalogue, member))
@@ -142,7 +143,9 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
     if (catalogue == null) {
       all.add(
           WarningCatalogue.DATA_NOT_STARTED.createWarning(
-              "dataset " + datasetName + " has not been started, so none of its data is replicated"));
+              "dataset "
+                  + datasetName
+                  + " has not been started, so none of its data is replicated"));
       return all;
     }
     if (!isWritableOnLeader(datasetName)) {
@@ -271,7 +274,8 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
         .orElse(DatasetDriver.DiskStatus.UNKNOWN);
   }
 
-  private Optional<DatasetMemberStatus.LocalCopyState> datasetStateOn(String member, String datasetName) {
+  private Optional<DatasetMemberStatus.LocalCopyState> datasetStateOn(
+      String member, String datasetName) {
     return member.equals(cluster.self)
         ? Optional.ofNullable(workers.get(datasetName)).map(DatasetWorker::localCopyState)
         : cluster

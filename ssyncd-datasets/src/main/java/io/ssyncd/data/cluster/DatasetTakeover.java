@@ -126,7 +126,9 @@ final class DatasetTakeover {
 
   private void pullNewestSnapshotFromPeers() throws IOException {
     for (ClusterLink.Member member : cluster.nonWitnessMembers()) {
-      if (!member.self() && member.reachable() && catalogue.newestGeneration().isAfter(newestLocal)) {
+      if (!member.self()
+          && member.reachable()
+          && catalogue.newestGeneration().isAfter(newestLocal)) {
         pullSnapshotFromMember(member.name(), remote -> remote.requestOffer(newestLocal, null));
       }
     }

@@ -314,7 +314,8 @@ final class DatasetWorker {
       // data start --force".
       String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveDatasetId() : null;
       state.hasData =
-          (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveDatasetId())))
+          (id != null
+                  && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveDatasetId())))
               || local.findNewestCompleteGeneration(catalogue) != null;
     } catch (IOException e) {
       state.hasData = false;

@@ -70,7 +70,8 @@ final class LocalDataset {
   Generation snapshotIfChanged(DatasetCatalogue catalogue, SyncMode mode) throws IOException {
     long nowMs = System.currentTimeMillis();
     List<DatasetSnapshot> held = disk.snapshots();
-    Generation last = findUncommittedGeneration(catalogue, held).orElse(catalogue.newestGeneration());
+    Generation last =
+        findUncommittedGeneration(catalogue, held).orElse(catalogue.newestGeneration());
     Generation same =
         new Generation(last.snapshot(), last.takenMs(), nowMs, last.totalWrittenBytes());
     // Check whether the previous snapshot is still complete on this disk. It is incomplete if a
@@ -143,7 +144,8 @@ final class LocalDataset {
         // ID is now null. Otherwise it is the replicated dataset, and needs a final snapshot.
         != null) {
       List<DatasetSnapshot> held = disk.snapshots();
-      GenerationName last = nextGenerationName(0, catalogue.newestGeneration().name().number(), held);
+      GenerationName last =
+          nextGenerationName(0, catalogue.newestGeneration().name().number(), held);
       if (disk.takeSnapshot(last, newestSnapshot(held).map(DatasetSnapshot::name).orElse(null))
           == 0) {
         disk.pruneSnapshots(Set.of(last), catalogue.incrementalBases());
@@ -212,7 +214,8 @@ final class LocalDataset {
    * Pulls a snapshot from another member. Afterwards verifies that the snapshot is complete on
    * disk, instead of trusting the exit codes of the send and receive commands.
    */
-  Generation pullAndVerifySnapshot(OfferedGeneration offered, DatasetCatalogue catalogue) throws IOException {
+  Generation pullAndVerifySnapshot(OfferedGeneration offered, DatasetCatalogue catalogue)
+      throws IOException {
     Generation generation = offered.generation();
     disk.pullSnapshot(generation.name(), offered.offer(), catalogue.epoch());
     if (!disk.snapshots().contains(generation.snapshot())) {
@@ -227,7 +230,8 @@ final class LocalDataset {
    * Deletes the local snapshots that are older than {@code newestComplete} and that the Raft log no
    * longer lists for this dataset.
    */
-  void pruneObsoleteSnapshots(DatasetCatalogue catalogue, Generation newestComplete) throws IOException {
+  void pruneObsoleteSnapshots(DatasetCatalogue catalogue, Generation newestComplete)
+      throws IOException {
     Set<GenerationName> obsolete =
         new HashSet<>(generationsBefore(newestComplete, disk.snapshots()));
     catalogue.generations().forEach(named -> obsolete.remove(named.name()));

@@ -61,11 +61,12 @@ final class RemoteDatasetClient implements AutoCloseable {
    * pulled from it, if any.
    *
    * @param newestLocal this member's newest snapshot, or null if it has none
-   * @param generationToResume a snapshot whose interrupted transfer should be finished, if the other member
-   *     still has it
+   * @param generationToResume a snapshot whose interrupted transfer should be finished, if the
+   *     other member still has it
    */
   Optional<OfferedGeneration> requestOffer(
-      @Nullable Generation newestLocal, @Nullable Generation generationToResume) throws IOException {
+      @Nullable Generation newestLocal, @Nullable Generation generationToResume)
+      throws IOException {
     return sendRequestAndReadOffer(
         encodeRequest(
             OFFER,

@@ -41,7 +41,8 @@ final class CommandOutputCache {
     cache.clear();
   }
 
-  synchronized List<String> getOrRun(List<String> command, CommandRunner runner) throws IOException {
+  synchronized List<String> getOrRun(List<String> command, CommandRunner runner)
+      throws IOException {
     CachedOutput last = enabled ? cache.get(command) : null;
     if (last == null || System.nanoTime() - last.atNanos() > MAX_AGE.toNanos()) {
       last = new CachedOutput(runner.run(command), System.nanoTime());

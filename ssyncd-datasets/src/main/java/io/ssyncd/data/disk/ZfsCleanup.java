@@ -35,7 +35,8 @@ final class ZfsCleanup {
     // removed that stream, or even the dataset that it was creating.
     if (pool.exists(dataset.name())
         && !pool.getProperty("receive_resume_token", dataset.name()).equals("-")) {
-      zfs.destroy(SafeToDeleteProof.forIncompleteData(dataset.name()), "receive", "-A", dataset.name());
+      zfs.destroy(
+          SafeToDeleteProof.forIncompleteData(dataset.name()), "receive", "-A", dataset.name());
     }
   }
 
@@ -79,11 +80,14 @@ final class ZfsCleanup {
    *
    * @return false if any other data would be lost; the dataset is then unchanged
    */
-  boolean rollBackIfNoDataIsLost(String dataset, SnapshotOrBookmark targetSnapshot) throws IOException {
+  boolean rollBackIfNoDataIsLost(String dataset, SnapshotOrBookmark targetSnapshot)
+      throws IOException {
     pool.invalidateCache();
     ZfsDatasetInfo part = pool.listTree(dataset).get(0);
     List<SnapshotOrBookmark> laterSnapshots =
-        part.snapshots().stream().filter(each -> each.creationTxg() > targetSnapshot.creationTxg()).toList();
+        part.snapshots().stream()
+            .filter(each -> each.creationTxg() > targetSnapshot.creationTxg())
+            .toList();
     SafeToDeleteProof proof =
         SafeToDeleteProof.forIncompleteData(dataset)
             .invalidatedBy(findReasonsToKeepSnapshots(laterSnapshots, pool.listTree(pool.replica)))
@@ -128,7 +132,8 @@ final class ZfsCleanup {
    * snapshot and measures the send stream between the two, because the ZFS property {@code written}
    * also counts internal metadata updates.
    */
-  private boolean hasChangedSince(ZfsDatasetInfo dataset, SnapshotOrBookmark snapshot) throws IOException {
+  private boolean hasChangedSince(ZfsDatasetInfo dataset, SnapshotOrBookmark snapshot)
+      throws IOException {
     String probe = dataset.name() + "@" + ZfsPool.PROBE_SNAPSHOT;
     if (pool.exists(probe)) {
       zfs.destroy(SafeToDeleteProof.forIncompleteData(probe), "destroy", probe);

@@ -63,7 +63,9 @@ final class ZfsIntentLogs {
    * only root can read.
    */
   void replay(ZfsDatasetInfo dataset) throws IOException {
-    if (!pool.isOpenZfs() || dataset.isMounted() || !dataset.propertyValue("type").equals("filesystem")) {
+    if (!pool.isOpenZfs()
+        || dataset.isMounted()
+        || !dataset.propertyValue("type").equals("filesystem")) {
       return;
     }
     Path point = Files.createDirectory(Files.createTempDirectory(PREFIX).resolve("mnt"));

@@ -138,7 +138,9 @@ final class ZfsPool {
 
   /** Returns a dataset's GUID, or null if the dataset does not exist. */
   @Nullable String guid(String dataset) throws IOException {
-    return runCachedQueryIgnoringMissingDataset(List.of("get", "-Hp", "-o", "value", "guid", dataset)).stream()
+    return runCachedQueryIgnoringMissingDataset(
+            List.of("get", "-Hp", "-o", "value", "guid", dataset))
+        .stream()
         .findAny()
         .orElse(null);
   }
@@ -231,7 +233,8 @@ final class ZfsPool {
     if (isOpenZfs()) {
       get.addAll(2, List.of("-t", "all"));
     }
-    SortedMap<String, ZfsPropertyValues> all = parseProperties(runCachedQueryIgnoringMissingDataset(get));
+    SortedMap<String, ZfsPropertyValues> all =
+        parseProperties(runCachedQueryIgnoringMissingDataset(get));
     List<String> datasets =
         all.keySet().stream().filter(name -> !name.contains("@") && !name.contains("#")).toList();
     if (datasets.isEmpty()) {
@@ -311,7 +314,8 @@ final class ZfsPool {
    * Returns a command's cached output, or an empty list if the dataset in its last argument does
    * not exist.
    */
-  private List<String> runCachedQueryIgnoringMissingDataset(List<String> command) throws IOException {
+  private List<String> runCachedQueryIgnoringMissingDataset(List<String> command)
+      throws IOException {
     return zfs.outputCache.getOrRun(command, this::runQueryIgnoringMissingDataset);
   }
 

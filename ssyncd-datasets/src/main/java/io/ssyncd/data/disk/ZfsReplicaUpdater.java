@@ -388,7 +388,8 @@ final class ZfsReplicaUpdater {
    * Applies the replicated properties. Sets {@code canmount} first, so that setting a mount point
    * does not mount the dataset.
    */
-  private void setProperties(ZfsDatasetInfo dataset, Map<String, String> desiredProperties) throws IOException {
+  private void setProperties(ZfsDatasetInfo dataset, Map<String, String> desiredProperties)
+      throws IOException {
     String canMount = "off".equals(desiredProperties.get("canmount")) ? "off" : "noauto";
     if (!dataset.propertyValue("canmount").equals(canMount)) {
       zfs.run("set", "canmount=" + canMount, dataset.name());

@@ -130,15 +130,18 @@ final class ZfsSnapshotPruner {
    * Destroys the local replica of a child dataset that was deleted on the leader. If the replica
    * has unreplicated data, it is kept as a preserved copy instead.
    */
-  private void destroyOrPreserveRemovedChildDataset(List<ZfsDatasetInfo> childAndDescendants) throws IOException {
+  private void destroyOrPreserveRemovedChildDataset(List<ZfsDatasetInfo> childAndDescendants)
+      throws IOException {
     String top = childAndDescendants.get(0).name();
     GenerationName last =
         Collections.max(
-            collectGenerationNames(childAndDescendants), Comparator.comparingLong(GenerationName::number));
+            collectGenerationNames(childAndDescendants),
+            Comparator.comparingLong(GenerationName::number));
     SafeToDeleteProof proof =
         proveChildOnlySnapshotIsSafeToDelete(last)
             .invalidatedBy(
-                collectGenerationNames(childAndDescendants).stream().anyMatch(each -> each.epoch() == 0),
+                collectGenerationNames(childAndDescendants).stream()
+                    .anyMatch(each -> each.epoch() == 0),
                 "it has a snapshot that ssyncd never registered for replication");
     for (ZfsDatasetInfo part : childAndDescendants) {
       proof = proof.invalidatedBy(new ZfsCleanup(pool).findUnsnapshottedChanges(part));

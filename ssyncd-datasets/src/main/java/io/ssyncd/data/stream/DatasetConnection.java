@@ -72,7 +72,8 @@ final class DatasetConnection {
     return System.nanoTime() - lastActivityNanos > duration.toNanos();
   }
 
-  void sendRequest(byte[] request, Duration readTimeout, ChunkConsumer responseConsumer) throws IOException {
+  void sendRequest(byte[] request, Duration readTimeout, ChunkConsumer responseConsumer)
+      throws IOException {
     tcpSocket.setSoTimeout((int) readTimeout.toMillis());
     writeChunk(request, 0, request.length);
     byte[] bytes = new byte[MAX_CHUNK_BYTES];

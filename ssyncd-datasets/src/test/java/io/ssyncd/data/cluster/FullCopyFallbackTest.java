@@ -29,7 +29,10 @@ class FullCopyFallbackTest {
   private final List<String> attempts = new ArrayList<>();
 
   private void recordAttempt(SnapshotOffer offer) {
-    attempts.add(offer.datasetsOrSubvolumes().get(0).canUpdateIncrementallyFrom("old") ? "incremental" : "full");
+    attempts.add(
+        offer.datasetsOrSubvolumes().get(0).canUpdateIncrementallyFrom("old")
+            ? "incremental"
+            : "full");
   }
 
   private void pullWithFailure(int times, IOException failure) {

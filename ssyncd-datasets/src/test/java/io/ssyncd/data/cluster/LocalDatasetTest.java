@@ -59,7 +59,11 @@ class LocalDatasetTest {
                 getClass().getClassLoader(),
                 new Class<?>[] {DatasetDriver.class},
                 (proxy, method, arguments) -> {
-                  bases.add(((SnapshotOffer) arguments[1]).datasetsOrSubvolumes().get(0).incrementalBaseIds());
+                  bases.add(
+                      ((SnapshotOffer) arguments[1])
+                          .datasetsOrSubvolumes()
+                          .get(0)
+                          .incrementalBaseIds());
                   throw failure;
                 });
     LocalDataset local = new LocalDataset("www", disk, CONFIG);
@@ -67,7 +71,8 @@ class LocalDatasetTest {
         new DatasetCatalogue(7, "a", "id", "", List.of(NEWEST), new TreeMap<>());
 
     for (int i = 0; i <= FullCopyFallback.MAX_FAILURES; i++) {
-      assertThatThrownBy(() -> local.pullAndVerifySnapshot(new OfferedGeneration(NEWEST, OFFER), catalogue))
+      assertThatThrownBy(
+              () -> local.pullAndVerifySnapshot(new OfferedGeneration(NEWEST, OFFER), catalogue))
           .isSameAs(failure);
     }
 

@@ -20,8 +20,8 @@ import java.util.function.Predicate;
 
 /**
  * Stores manifests (file lists) and blobs (file contents) on this host's disk. A blob is kept while
- * a version in the history refers to it. {@link #pinManifest} protects the blobs of further manifests.
- * Thread-safe; methods block.
+ * a version in the history refers to it. {@link #pinManifest} protects the blobs of further
+ * manifests. Thread-safe; methods block.
  */
 final class FileSetContentStore {
   private static final int MAX_CACHED_MANIFESTS = 16;
@@ -84,7 +84,8 @@ final class FileSetContentStore {
 
   /** Returns whether the manifest and all of its file contents are stored on this host. */
   boolean hasManifestAndAllItsBlobs(Hash manifestHash) throws IOException {
-    return blobs.has(manifestHash) && blobs.findMissing(loadManifest(manifestHash).contentHashes()).isEmpty();
+    return blobs.has(manifestHash)
+        && blobs.findMissing(loadManifest(manifestHash).contentHashes()).isEmpty();
   }
 
   private LoadedManifest cacheManifest(Hash manifestHash, Manifest decodedManifest) {
@@ -164,7 +165,8 @@ final class FileSetContentStore {
                 .anyMatch(
                     pin -> pin.getKey().startsWith(set + '/') && pin.getValue().equals(manifest));
     return belongsToSet
-        && (hashes.equals(List.of(manifest)) || loadManifest(manifest).contentHashes.containsAll(hashes));
+        && (hashes.equals(List.of(manifest))
+            || loadManifest(manifest).contentHashes.containsAll(hashes));
   }
 
   /**

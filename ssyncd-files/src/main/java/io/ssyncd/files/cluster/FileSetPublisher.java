@@ -131,7 +131,8 @@ final class FileSetPublisher {
               ? null
               : context.blobFetcher().fetchManifest(name, current.manifest(), current.author());
       Manifest before = currentManifest == null ? Manifest.EMPTY : currentManifest.manifest();
-      Hash manifest = contents.storeAndPinManifest(name, "published", () -> collector.collect(before));
+      Hash manifest =
+          contents.storeAndPinManifest(name, "published", () -> collector.collect(before));
       if (current != null
           && currentManifest != null
           && !options.dryRun()
@@ -198,7 +199,8 @@ final class FileSetPublisher {
               });
       ownVersions.recordProposal(
           history.newestVersionNumber(), restoredVersion.manifest(), ProposalSource.IMPORTED);
-      proposals.add(history.newestVersionNumber(), restoredVersion.manifest(), ProposalSource.IMPORTED);
+      proposals.add(
+          history.newestVersionNumber(), restoredVersion.manifest(), ProposalSource.IMPORTED);
       propose(
           history,
           restoredVersion.manifest(),
@@ -272,7 +274,9 @@ final class FileSetPublisher {
   private boolean hasAppliedCurrentVersion(FileSetVersionHistory history) {
     FileSetVersion live = history.find(tree.liveVersion());
     return history.currentVersionNumber() == tree.liveVersion()
-        || live != null && live.state() == State.BACK && live.base() == history.currentVersionNumber();
+        || live != null
+            && live.state() == State.BACK
+            && live.base() == history.currentVersionNumber();
   }
 
   /**

@@ -128,7 +128,8 @@ final class FileSetRolloutPlanner {
       FileSetStepProgress progress =
           state == null ? FileSetStepProgress.NONE : state.reloadProgress();
       if (progress.hasVersionAndState(version.number(), FileSetStepProgress.State.REFUSED)) {
-        return createStateChangeEntry(version, State.BACK, member.name() + ": " + progress.reason());
+        return createStateChangeEntry(
+            version, State.BACK, member.name() + ": " + progress.reason());
       }
       if (state == null || state.liveVersion() != version.number()) {
         // This member is next to reload, but has not installed the new version yet. Skip the member
@@ -164,7 +165,8 @@ final class FileSetRolloutPlanner {
     return done > 0 ? createStateChangeEntry(version, State.PROVEN, "") : null;
   }
 
-  private FileSetLogEntry createStateChangeEntry(FileSetVersion version, State newState, String reason) {
+  private FileSetLogEntry createStateChangeEntry(
+      FileSetVersion version, State newState, String reason) {
     return new FileSetLogEntry.ChangeState(set, version.number(), newState, reason);
   }
 

@@ -188,7 +188,8 @@ final class FileSetVersionInstaller {
         : targetVersion.number() != tree.liveVersion() || reloadState.isReloadDue(targetVersion);
   }
 
-  private void prepareInstallAndReloadAsNeeded(FileSetVersion targetVersion) throws IOException, RefusedException {
+  private void prepareInstallAndReloadAsNeeded(FileSetVersion targetVersion)
+      throws IOException, RefusedException {
     if (targetVersion.number() != tree.liveVersion()) {
       installer.prepare(targetVersion);
       if (targetVersion.state() == State.STAGED) {

@@ -31,8 +31,8 @@ final class FileSetVersionSwitcher {
   private final OwnVersionTracker ownVersions;
 
   /**
-   * Held while a version is being installed. {@link #interruptOnceVersionSwitchEnds} waits for this lock, so that it
-   * never aborts an installation halfway.
+   * Held while a version is being installed. {@link #interruptOnceVersionSwitchEnds} waits for this
+   * lock, so that it never aborts an installation halfway.
    */
   private final Lock switchLock = new ReentrantLock();
 
@@ -59,7 +59,8 @@ final class FileSetVersionSwitcher {
 
   /**
    * Replaces the live directory's files with those of a version that is already staged and checked.
-   * A concurrent call of {@link #interruptOnceVersionSwitchEnds} blocks until the switch has finished.
+   * A concurrent call of {@link #interruptOnceVersionSwitchEnds} blocks until the switch has
+   * finished.
    */
   void switchTo(FileSetVersion next, Cause cause) throws IOException {
     switchLock.lock();
@@ -203,7 +204,9 @@ final class FileSetVersionSwitcher {
     return installed != null
         && installed.state() == State.BACK
         && wasIncomingChangeAlsoMadeLocally(
-            installed.number(), incomingManifest, DuplicateEdits::wouldReplaceFileRewrittenWithSameContent);
+            installed.number(),
+            incomingManifest,
+            DuplicateEdits::wouldReplaceFileRewrittenWithSameContent);
   }
 
   /**

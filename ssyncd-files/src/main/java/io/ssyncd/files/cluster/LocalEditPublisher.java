@@ -59,7 +59,9 @@ final class LocalEditPublisher {
    */
   void publishEditsIfDueOrUpdateWarning(boolean matchesLiveVersion, Hash directoryDigest) {
     FileSetVersionHistory now = context.table().historyOf(tree.fileSetConfig().name());
-    if (matchesLiveVersion || now.current() == null || tree.liveVersion() != now.currentVersionNumber()) {
+    if (matchesLiveVersion
+        || now.current() == null
+        || tree.liveVersion() != now.currentVersionNumber()) {
       problem = "";
       reason = null;
       refusedDigest = null;

@@ -74,7 +74,8 @@ final class RollbackBlobRepair {
             "File set {}: rebuilding the rollback copy of the installed version from the files in"
                 + " the directory.",
             name);
-        Hash unused = contents.storeAndPinManifest(name, "held", tree::copyInstalledVersionToBlobStore);
+        Hash unused =
+            contents.storeAndPinManifest(name, "held", tree::copyInstalledVersionToBlobStore);
       }
     } catch (IOException | RefusedException e) {
       retryAtNanos = System.nanoTime() + retryDelay.toNanos();

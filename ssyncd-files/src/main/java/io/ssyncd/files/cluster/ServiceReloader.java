@@ -80,16 +80,16 @@ final class ServiceReloader {
   }
 
   /**
-   * Reloads the service that reads the file set. Local edits must not stop the service from loading
-   * a good version. They are therefore moved to conflict copies in two cases:
+   * Reloads the service that reads the file set. If local edits prevent the reload, moves them to
+   * conflict copies and reloads again. This happens in two cases:
    *
    * <ul>
-   *   <li>The edits fail the check command.
-   *   <li>The first reload attempt fails for a version that was already rolled out successfully.
+   *   <li>The edited files fail the check command.
+   *   <li>The first attempt to reload fails, although the version has worked before.
    * </ul>
    *
-   * @param earlierAttemptFailed whether an earlier attempt has failed. A failed retry keeps the
-   *     edits, because they may be an operator's repair
+   * @param earlierAttemptFailed whether this call is a retry. A retry does not move edits after a
+   *     failed reload, because they may be an operator's repair.
    */
   private void reloadKeepingLocalEditsIfPossible(
       FileSetVersion current, boolean earlierAttemptFailed) throws IOException, RefusedException {

@@ -126,7 +126,8 @@ final class ConflictCopies {
    * Returns the paths in {@code version} whose content is already saved in an undismissed conflict
    * copy.
    */
-  Set<String> pathsSavedAsConflictCopies(Map<String, TreeEntry> versionEntriesByPath) throws IOException {
+  Set<String> pathsSavedAsConflictCopies(Map<String, TreeEntry> versionEntriesByPath)
+      throws IOException {
     Set<String> paths = new HashSet<>();
     for (DisplacedEdit each : records.listConflicts()) {
       TreeEntry entry = versionEntriesByPath.get(each.path());
@@ -334,7 +335,8 @@ final class ConflictCopies {
         listVersionDirectories().stream()
             .filter(each -> !reported.contains(parseVersion(each)))
             .toList();
-    for (Path each : found.subList(Math.min(dismissedDirectoriesToKeep, found.size()), found.size())) {
+    for (Path each :
+        found.subList(Math.min(dismissedDirectoriesToKeep, found.size()), found.size())) {
       writeObserver.beforeWrite("forget " + each.getFileName());
       log.warn(
           "Deleting the old conflict copies in {}, because the number of conflict copy directories"

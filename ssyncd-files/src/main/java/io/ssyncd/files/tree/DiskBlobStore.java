@@ -197,13 +197,16 @@ public final class DiskBlobStore implements BlobStore {
   }
 
   /**
-   * Throws if staging the version {@code versionToStage} in the directory {@code stagingLocation} would leave too little
-   * free space on the blob store's disk. Does nothing if {@code stagingLocation} is on another disk.
+   * Throws if staging the version {@code versionToStage} in the directory {@code stagingLocation}
+   * would leave too little free space on the blob store's disk. Does nothing if {@code
+   * stagingLocation} is on another disk.
    */
-  void checkSpaceForStaging(Path stagingLocation, Manifest versionToStage) throws IOException, RefusedException {
+  void checkSpaceForStaging(Path stagingLocation, Manifest versionToStage)
+      throws IOException, RefusedException {
     long bytes = versionToStage.entries().stream().mapToLong(TreeEntry::size).sum();
     Object disk = Files.getAttribute(stagingLocation, "unix:dev");
-    if (disk.equals(Files.getAttribute(ensureBlobDirectoryExists(), "unix:dev")) && !hasFreeSpace(bytes)) {
+    if (disk.equals(Files.getAttribute(ensureBlobDirectoryExists(), "unix:dev"))
+        && !hasFreeSpace(bytes)) {
       throw new RefusedException(RefusedException.RefusalReason.BOUND, diskFullMessage());
     }
   }

@@ -184,7 +184,9 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public Manifest scan(ScanDepth depth) throws IOException, RefusedException {
-    return treeBuilder.scanForAutomaticPublishing(() -> scanDirectory(depth), markers::installedVersionMarker).manifest();
+    return treeBuilder
+        .scanForAutomaticPublishing(() -> scanDirectory(depth), markers::installedVersionMarker)
+        .manifest();
   }
 
   @Override

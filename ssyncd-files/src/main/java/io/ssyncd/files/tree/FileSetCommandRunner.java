@@ -99,7 +99,8 @@ final class FileSetCommandRunner {
       throw new RefusedException(reasonOnFailure, objection);
     }
     try {
-      ProgramRun.End end = new ProgramRun(commandToExecute, Map.of("SET", set.name()), timeout).run();
+      ProgramRun.End end =
+          new ProgramRun(commandToExecute, Map.of("SET", set.name()), timeout).run();
       if (end.result() != ProgramRun.Result.OK) {
         String output = String.join("; ", end.output());
         String subject =

@@ -104,7 +104,8 @@ final class JournaledTreeSwitcher {
     FileSetVersionMarker installed = markers.installedVersionMarker();
     FileSetVersionMarker unfinished = markers.readUnfinishedInstallTarget().orElse(null);
     FileSetVersionMarker target =
-        new FileSetVersionMarker(requestedPlan.version(), installed.leftoverDirectories(), newManifest);
+        new FileSetVersionMarker(
+            requestedPlan.version(), installed.leftoverDirectories(), newManifest);
     FileSetScanResult live = recentScan == null ? scanLiveDirectory(target) : recentScan;
     recordLocalEdits(live);
     Cause cause = requestedPlan.cause();
@@ -119,8 +120,7 @@ final class JournaledTreeSwitcher {
         cause = Cause.EMPTIED;
       }
     }
-    SwitchPlan plan =
-        new SwitchPlan(target.version(), cause, requestedPlan.backUpUneditedFiles());
+    SwitchPlan plan = new SwitchPlan(target.version(), cause, requestedPlan.backUpUneditedFiles());
     ensureMetadataDirectory();
     writeObserver.beforeWrite("write plan");
     plan.write(planFile);
@@ -145,7 +145,8 @@ final class JournaledTreeSwitcher {
     }
   }
 
-  private FileSetScanResult scanLiveDirectory(FileSetVersionMarker versionMarker) throws IOException {
+  private FileSetScanResult scanLiveDirectory(FileSetVersionMarker versionMarker)
+      throws IOException {
     try {
       return scanner.scan(ScanDepth.CHANGED_FILES, versionMarker.leftoverDirectories());
     } catch (RefusedException e) {
@@ -258,7 +259,8 @@ final class JournaledTreeSwitcher {
       local.values().removeIf(UndoneChanges.DELETED::equals);
     }
     Cause cause = plan.cause().keepsNonConflictingEdits() ? Cause.CONFLICT : plan.cause();
-    conflictCopies.recordUndoneDeletionsAndMetadataChanges(local, cause, installedVersion, plan.version());
+    conflictCopies.recordUndoneDeletionsAndMetadataChanges(
+        local, cause, installedVersion, plan.version());
     if (plan.version() > installedVersion) {
       Map<String, String> remote =
           UndoneChanges.findRevertedChanges(base, trees.incoming().byPath(), merged);
@@ -278,12 +280,14 @@ final class JournaledTreeSwitcher {
    * already saved.
    */
   void saveRolledBackChangesAsConflictCopies(
-      long version, Manifest rolledBackManifest, Manifest manifestBeforeChanges) throws IOException {
+      long version, Manifest rolledBackManifest, Manifest manifestBeforeChanges)
+      throws IOException {
     FileSetVersionMarker installed = markers.installedVersionMarker();
     Map<String, TreeEntry> live = scanLiveDirectory(installed).entries;
     Map<String, TreeEntry> base =
         scanner.keepPathsMatchingIncludePatterns(manifestBeforeChanges).byPath();
-    Map<String, TreeEntry> edited = scanner.keepPathsMatchingIncludePatterns(rolledBackManifest).byPath();
+    Map<String, TreeEntry> edited =
+        scanner.keepPathsMatchingIncludePatterns(rolledBackManifest).byPath();
     ensureMetadataDirectory();
     conflictCopies.recordUndoneDeletionsAndMetadataChanges(
         UndoneChanges.findRevertedChanges(base, edited, live),

@@ -50,7 +50,8 @@ final class PublishableTreeBuilder {
   }
 
   /** Scans the live directory for automatic publication, and updates the inotify watches. */
-  PublishableTree scanForAutomaticPublishing(ScanResultSupplier directoryScan, InstalledVersionSupplier installedVersionSupplier)
+  PublishableTree scanForAutomaticPublishing(
+      ScanResultSupplier directoryScan, InstalledVersionSupplier installedVersionSupplier)
       throws IOException, RefusedException {
     watch.onScanStart();
     scanned = null;
@@ -116,7 +117,9 @@ final class PublishableTreeBuilder {
    */
   @Nullable PublishableTree lastScannedTreeIfUpToDate(long installedVersion) {
     PublishableTree last = scanned;
-    return last != null && last.baseVersion() == installedVersion && watch.isLastScanStillPublishable()
+    return last != null
+            && last.baseVersion() == installedVersion
+            && watch.isLastScanStillPublishable()
         ? last
         : null;
   }
@@ -166,7 +169,9 @@ final class PublishableTreeBuilder {
    *     that changed after the scan is listed with its last published state
    */
   Manifest storeAllFilesIncludingUnpublishable(
-      PublishableTree scannedTree, FileSetScanResult scanResult, FileSetVersionMarker installedVersion)
+      PublishableTree scannedTree,
+      FileSetScanResult scanResult,
+      FileSetVersionMarker installedVersion)
       throws IOException, RefusedException {
     PublishableTree unused = copyFilesToBlobStore(scannedTree);
     Map<String, TreeEntry> entries = new HashMap<>(scanResult.entries);

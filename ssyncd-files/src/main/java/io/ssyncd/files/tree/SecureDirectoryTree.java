@@ -97,9 +97,12 @@ final class SecureDirectoryTree implements Closeable {
   }
 
   /** Renames a directory of another tree into this one. */
-  void moveDirectoryFrom(SecureDirectoryTree sourceTree, String sourcePath, String targetPath) throws IOException {
+  void moveDirectoryFrom(SecureDirectoryTree sourceTree, String sourcePath, String targetPath)
+      throws IOException {
     writeObserver.beforeWrite("rename " + targetPath);
-    sourceTree.openParent(sourcePath).move(fileName(sourcePath), openParent(targetPath), fileName(targetPath));
+    sourceTree
+        .openParent(sourcePath)
+        .move(fileName(sourcePath), openParent(targetPath), fileName(targetPath));
   }
 
   /**
@@ -107,14 +110,17 @@ final class SecureDirectoryTree implements Closeable {
    * directory. If the file system supports an atomic exchange, the old file is kept in the metadata
    * directory under the name {@link #OUTGOING}.
    */
-  void replaceWithStagedFile(SecureDirectoryTree metadataTree, String stagedPath, String path) throws IOException {
+  void replaceWithStagedFile(SecureDirectoryTree metadataTree, String stagedPath, String path)
+      throws IOException {
     writeObserver.beforeWrite("rename " + path);
     copyAclToStagedReplacement(root.resolve(path), metadataTree.root.resolve(stagedPath));
     // Move the new file out of the staging directory, to the temporary name OUTGOING, before
     // exchanging it with the old file. A direct exchange would leave the old file in the staging
     // directory, where crash recovery would mistake it for the new file.
     SecureDirectoryStream<Path> metadataStream = metadataTree.levels.getLast().stream();
-    metadataTree.openParent(stagedPath).move(fileName(stagedPath), metadataStream, fileName(OUTGOING));
+    metadataTree
+        .openParent(stagedPath)
+        .move(fileName(stagedPath), metadataStream, fileName(OUTGOING));
     String parent = TreeRules.parentPath(path);
     try (NativeFiles.Directory in = NativeFiles.openDirectory(root, parent)) {
       if (!AtomicFileExchange.exchange(
@@ -217,7 +223,8 @@ final class SecureDirectoryTree implements Closeable {
    * Sets a file's modification time from a manifest entry, unless the file has changed since the
    * scan.
    */
-  void setModifiedTimeIfUnchangedSinceScan(TreeEntry entry, FileStat statFromScan) throws IOException {
+  void setModifiedTimeIfUnchangedSinceScan(TreeEntry entry, FileStat statFromScan)
+      throws IOException {
     if (entry.type() == Type.FILE
         && statFromScan.modifiedNanos() != entry.modifiedMs() * FileStat.NANOS_PER_MS
         && statFromScan.equals(FileStat.of(root.resolve(entry.path())))) {

@@ -15,8 +15,8 @@ import java.nio.file.Path;
  * on disk, so that crash recovery makes the same decisions. It has its own file, because the format
  * of the installation's journal file must stay compatible with ssyncd 1.0.0.
  *
- * @param backUpUneditedFiles whether even unedited files of the previously installed
- *     version are backed up before they are replaced
+ * @param backUpUneditedFiles whether even unedited files of the previously installed version are
+ *     backed up before they are replaced
  */
 record SwitchPlan(long version, Cause cause, boolean backUpUneditedFiles) {
   /**

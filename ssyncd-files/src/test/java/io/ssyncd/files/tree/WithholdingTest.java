@@ -290,8 +290,7 @@ class WithholdingTest {
     assertThat(tree.withheldPaths())
         .containsExactlyInAnyOrder(
             new WithheldPath("4913", Cause.RESERVED), new WithheldPath("ids/4913", Cause.RESERVED));
-    assertThat(
-            new FileSetExcludeRules(List.of("4913")).isExcludedOnlyAsVimTempFile("ids/4913"))
+    assertThat(new FileSetExcludeRules(List.of("4913")).isExcludedOnlyAsVimTempFile("ids/4913"))
         .isFalse();
   }
 

@@ -152,7 +152,9 @@ public final class PoundCfgReader {
                 line.sourceLocation + ": unknown directive " + line.keyword);
       }
     }
-    if (type == SimulatorSessionType.NONE || ttl == 0 || type.requiresIdDirective() == id.isEmpty()) {
+    if (type == SimulatorSessionType.NONE
+        || ttl == 0
+        || type.requiresIdDirective() == id.isEmpty()) {
       throw new PoundCfgException(
           sourceLocation
               + ": a Session block needs Type and TTL, and an ID only for the types COOKIE, URL and"

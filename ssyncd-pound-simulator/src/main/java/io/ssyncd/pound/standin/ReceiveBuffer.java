@@ -153,7 +153,9 @@ final class ReceiveBuffer {
       byte[] content = withContent ? readLengthPrefixed() : null;
       long lastAccess = withContent ? readLittleEndian(8) : 0;
       byte[] text =
-          key.length == 0 ? null : simulateReadingAsCString(key, content == null ? 0 : content.length);
+          key.length == 0
+              ? null
+              : simulateReadingAsCString(key, content == null ? 0 : content.length);
       return new Request(
           action,
           listener,

@@ -75,7 +75,8 @@ final class ClusterStatus {
   private boolean hasQuorum(RaftRoleLeaderAndTerm raftState) {
     Duration window = config.electionTimeout().multipliedBy(QUORUM_TIMEOUTS);
     String leader = raftState.leader();
-    if (leader == null || !lastContact.hasLeaderCommittedEntryWithin(raftState.term(), maxCommitAge)) {
+    if (leader == null
+        || !lastContact.hasLeaderCommittedEntryWithin(raftState.term(), maxCommitAge)) {
       return false;
     }
     if (raftState.role() != Role.LEADER) {

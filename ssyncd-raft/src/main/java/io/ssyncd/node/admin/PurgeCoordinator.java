@@ -111,8 +111,8 @@ public final class PurgeCoordinator {
     }
   }
 
-  private SortedMap<Scope, List<Mutation>> createDeletesForMatchingRecords(Predicate<SessionRecord> filter)
-      throws LogUnavailableException, InterruptedException {
+  private SortedMap<Scope, List<Mutation>> createDeletesForMatchingRecords(
+      Predicate<SessionRecord> filter) throws LogUnavailableException, InterruptedException {
     proposer.awaitReadBarrier();
     SortedMap<Scope, List<Mutation>> found = new TreeMap<>();
     TableCopy copy = table.copy();

@@ -247,8 +247,7 @@ public final class FeedReadiness {
     }
     if (local.sink().isProxyEmptyAfterRestart() && !backlog.isWriting()) {
       backlog.markAllRecordsUnwritten();
-    } else if (roleAndSettings.isLeader()
-        && !local.health().isRestoringOrHasLastWriteFailed()) {
+    } else if (roleAndSettings.isLeader() && !local.health().isRestoringOrHasLastWriteFailed()) {
       backlog.markUpToDate();
     }
     OptionalLong left =

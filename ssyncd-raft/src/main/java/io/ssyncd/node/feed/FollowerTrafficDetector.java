@@ -69,7 +69,8 @@ public final class FollowerTrafficDetector {
             ? null
             : WarningCatalogue.FOLLOWER_TRAFFIC.createWarning(
                 "Clients are using this member's Pound, but another member is the leader."
-                    + formatSentenceAboutSessionsOfFarms(merged, "are being forwarded to the leader")
+                    + formatSentenceAboutSessionsOfFarms(
+                        merged, "are being forwarded to the leader")
                     + formatSentenceAboutSessionsOfFarms(lost, "are not being replicated")
                     + " Check which host holds the VIP.");
   }
@@ -87,7 +88,9 @@ public final class FollowerTrafficDetector {
     // clients cause.
     boolean standby = localFeed.standbyForwardingSwitch().canForwardToLeader();
     long events =
-        standby ? localFeed.source().recordChangesCausedByClients() : localFeed.source().totalRecordChangeCount();
+        standby
+            ? localFeed.source().recordChangesCausedByClients()
+            : localFeed.source().totalRecordChangeCount();
     TrafficSample before = samples.get(localFeed.feed());
     TrafficSample now = new TrafficSample(events, 0);
     if (before != null

@@ -66,7 +66,8 @@ final class ForwardedRecordWriter {
       BooleanSupplier initialWriteDone) {
     this.local = local;
     this.throttle =
-        new ForwardedSessionWriteThrottle(local.source().recordChangesCausedByClients(), System.nanoTime());
+        new ForwardedSessionWriteThrottle(
+            local.source().recordChangesCausedByClients(), System.nanoTime());
     this.leaderTerm = leaderTerm;
     this.table = table;
     this.loop = loop;

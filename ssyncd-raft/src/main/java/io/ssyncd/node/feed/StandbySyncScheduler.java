@@ -189,7 +189,9 @@ public final class StandbySyncScheduler implements TableListener {
     }
     boolean busy =
         feed.hasRecentTraffic(
-            feed.localFeed().source().recordChangesCausedByClients(), nowNanos, SERVING_GRACE_PERIOD);
+            feed.localFeed().source().recordChangesCausedByClients(),
+            nowNanos,
+            SERVING_GRACE_PERIOD);
     VipWatch where = vip.get();
     if (where.holdsVip()) {
       return "this host holds the VIP";

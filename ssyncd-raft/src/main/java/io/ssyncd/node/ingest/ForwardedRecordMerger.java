@@ -45,7 +45,8 @@ public final class ForwardedRecordMerger {
    * Returns whether a forwarded record is newer than the replicated one. Returns false for a record
    * that an operator has cleared or purged since its last use.
    */
-  private static boolean shouldMerge(SessionRecord record, TableView table, HostRecords keyAliasLookup) {
+  private static boolean shouldMerge(
+      SessionRecord record, TableView table, HostRecords keyAliasLookup) {
     SessionRecord held = table.get(record.key());
     if (held == null) {
       held = keyAliasLookup.other(record.key(), table);

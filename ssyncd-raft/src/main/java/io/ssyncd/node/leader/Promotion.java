@@ -222,7 +222,8 @@ public final class Promotion {
               describeWhatEndedLeadershipPeriod() + " superseded this member's promotion");
         }
       }
-    } else if (now.firstEntryIndex() != 0 && !isStillLeaderOfPeriodStartingAt(now.firstEntryIndex())) {
+    } else if (now.firstEntryIndex() != 0
+        && !isStillLeaderOfPeriodStartingAt(now.firstEntryIndex())) {
       restartPromotion(
           describeWhatEndedLeadershipPeriod()
               + " superseded this member's epoch "

@@ -338,7 +338,9 @@ public final class QuorumLossRecovery {
    */
   private void restoreOutdatedSinksFromLocalReplica() {
     List<LocalFeed> lacking =
-        feeds.listOpenFeedsOfKinds(kinds).stream().filter(local -> local.sink().needsWrite()).toList();
+        feeds.listOpenFeedsOfKinds(kinds).stream()
+            .filter(local -> local.sink().needsWrite())
+            .toList();
     for (LocalFeed local : lacking) {
       Kind kind = local.feed().kind();
       Scope scope = kind.isProxy() ? new Scope(kind, local.feed().name()) : null;

@@ -182,7 +182,10 @@ public final class NodeComponents {
             raft, config.name(), tuning.memberStatusMaxAge(), config.clockLimit());
     this.successors =
         new SuccessorSelector(
-            members, config.name(), isVipExpectedToFollowLeader(config), services::totalReplicationLagOf);
+            members,
+            config.name(),
+            isVipExpectedToFollowLeader(config),
+            services::totalReplicationLagOf);
     this.gate = new UpgradeGate(members, table, services.all().keySet());
     this.proposer = new Proposer(raft, table, gate, loop, tuning);
     this.leaderClockOffset = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);

@@ -135,7 +135,8 @@ public final class MemberStatusCodec {
     }
   }
 
-  private static void putFarmProblem(ByteBuffer to, String farm, FarmHealth.FarmProblemType problem) {
+  private static void putFarmProblem(
+      ByteBuffer to, String farm, FarmHealth.FarmProblemType problem) {
     byte[] name = farm.getBytes(StandardCharsets.UTF_8);
     if (to.remaining() >= 3 + 1 + name.length) {
       putFieldHeader(to, FARM_PROBLEM, 1 + name.length).put((byte) problem.ordinal()).put(name);

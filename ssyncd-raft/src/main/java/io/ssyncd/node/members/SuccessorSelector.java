@@ -95,7 +95,8 @@ public final class SuccessorSelector {
    *
    * @param ownReadiness this member's readiness for a failover
    */
-  public boolean isMoreReadyForFailoverThanThisMember(@Nullable String member, MemberReadiness ownReadiness) {
+  public boolean isMoreReadyForFailoverThanThisMember(
+      @Nullable String member, MemberReadiness ownReadiness) {
     return !self.equals(member)
         && members
             .find(member)

@@ -108,7 +108,8 @@ public final class MemberReadinessRanking {
    * decides. The target is worse if it has a problem of that severity that the leader does not
    * have.
    */
-  public static boolean isSuccessorWorseThanLeader(MemberReadiness successor, MemberReadiness leader) {
+  public static boolean isSuccessorWorseThanLeader(
+      MemberReadiness successor, MemberReadiness leader) {
     for (int level = TOTAL_OUTAGE; level >= LOSS; level--) {
       Set<String> targets = resourcesWithSeverityAtLeast(successor, level);
       Set<String> leaders = resourcesWithSeverityAtLeast(leader, level);
@@ -133,8 +134,7 @@ public final class MemberReadinessRanking {
     };
   }
 
-  private static Set<String> resourcesWithSeverityAtLeast(
-      MemberReadiness member, int minSeverity) {
+  private static Set<String> resourcesWithSeverityAtLeast(MemberReadiness member, int minSeverity) {
     Set<String> subjects =
         resourcesWithMatchingReadiness(
             member, its -> its.isProblem() && severity(its) >= Math.min(minSeverity, OUTAGE));

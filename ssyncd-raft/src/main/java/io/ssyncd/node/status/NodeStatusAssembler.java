@@ -279,7 +279,8 @@ public final class NodeStatusAssembler {
 
   private void addWarningIfPromotionDeadlinePassed(
       PromotionState.PromotionSnapshot promotionSnapshot, List<Warning> warnings) {
-    boolean promoting = promotionSnapshot.leads() && !promotionSnapshot.allRecordsRestored() && !config.witness();
+    boolean promoting =
+        promotionSnapshot.leads() && !promotionSnapshot.allRecordsRestored() && !config.witness();
     long age = System.nanoTime() - promotionSnapshot.electedNanos();
     if (promoting && age >= config.promotion().deadline().toNanos()) {
       String missing = feeds.describeUnfinishedWrites();

@@ -145,7 +145,8 @@ public final class ReadinessMonitor {
     }
   }
 
-  private void addFeedReadiness(Map<String, Readiness> readinessByResource, boolean isLeader, long nowNanos) {
+  private void addFeedReadiness(
+      Map<String, Readiness> readinessByResource, boolean isLeader, long nowNanos) {
     Map<Scope, Integer> counts = inputs.table().counts();
     List<Feed> configured = inputs.feeds().configuredFeeds();
     for (LocalFeed local : inputs.feeds().activeFeeds()) {
@@ -165,8 +166,12 @@ public final class ReadinessMonitor {
           local
               .readiness()
               .evaluate(
-                  setup, inputs.table(), local.sink().countRecordsDestinedForThisSink(counts), nowNanos);
-      readinessByResource.put(WarningSubjects.ofFeed(feed), own.worseOf(checkForMissingHostFeatures(local)));
+                  setup,
+                  inputs.table(),
+                  local.sink().countRecordsDestinedForThisSink(counts),
+                  nowNanos);
+      readinessByResource.put(
+          WarningSubjects.ofFeed(feed), own.worseOf(checkForMissingHostFeatures(local)));
     }
   }
 

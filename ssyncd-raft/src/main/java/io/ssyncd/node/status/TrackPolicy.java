@@ -192,12 +192,15 @@ public final class TrackPolicy {
         : new TrackValue(trackValue.value(), trackValue.why() + ", but " + caveat);
   }
 
-  private boolean isPastPromotionDeadline(PromotionState.PromotionSnapshot promotionSnapshot, long nowNanos) {
+  private boolean isPastPromotionDeadline(
+      PromotionState.PromotionSnapshot promotionSnapshot, long nowNanos) {
     return nowNanos - promotionSnapshot.electedNanos() >= deadline.toNanos();
   }
 
   private TrackValue trackValueForLeader(
-      PromotionState.PromotionSnapshot promotionSnapshot, boolean peerHasUnreplicatedSessions, long nowNanos) {
+      PromotionState.PromotionSnapshot promotionSnapshot,
+      boolean peerHasUnreplicatedSessions,
+      long nowNanos) {
     boolean late = isPastPromotionDeadline(promotionSnapshot, nowNanos);
     if (promotionSnapshot.allRecordsRestored() && (late || !peerHasUnreplicatedSessions)) {
       return new TrackValue(

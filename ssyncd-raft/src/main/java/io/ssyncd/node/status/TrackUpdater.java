@@ -227,7 +227,9 @@ public final class TrackUpdater {
 
   /** Adjusts the track file value so that a change of leader moves the VIP at most once. */
   private TrackPolicy.TrackValue adjustForHandover(
-      TrackPolicy.TrackValue baseValue, PromotionState.PromotionSnapshot promotionSnapshot, long nowNanos) {
+      TrackPolicy.TrackValue baseValue,
+      PromotionState.PromotionSnapshot promotionSnapshot,
+      long nowNanos) {
     VipWatch vip = vipMonitor.vipWatch();
     if (baseValue.value() >= TrackFile.DEGRADED) {
       holding = false;
@@ -248,7 +250,10 @@ public final class TrackUpdater {
                 : FormerLeaderVipRetention.VipLocation.ELSEWHERE;
     holding =
         hold.shouldKeepVip(
-            where, !transfers.canAnotherMemberServeMoreClients(), hasSuccessorRestoredAllRecords(), nowNanos);
+            where,
+            !transfers.canAnotherMemberServeMoreClients(),
+            hasSuccessorRestoredAllRecords(),
+            nowNanos);
     return holding
         ? new TrackPolicy.TrackValue(
             TrackFile.DEGRADED, "this member is keeping the VIP until the next leader takes it")

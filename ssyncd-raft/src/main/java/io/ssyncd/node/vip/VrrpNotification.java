@@ -6,7 +6,8 @@ import java.util.regex.Pattern;
 /**
  * One notification from keepalived's notify FIFO, such as {@code INSTANCE "VI_1" MASTER 198}.
  *
- * @param isSyncGroup whether the line describes a sync group, whose instances are reported separately
+ * @param isSyncGroup whether the line describes a sync group, whose instances are reported
+ *     separately
  * @param name the name of the instance or group
  * @param state the state that it entered
  * @param priority its effective priority, from 0 to 255

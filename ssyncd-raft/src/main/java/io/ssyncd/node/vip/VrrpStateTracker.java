@@ -80,9 +80,12 @@ final class VrrpStateTracker {
       return false;
     }
     reportsPriorities |=
-        notification.state() == VrrpState.BACKUP_PRIORITY || notification.state() == VrrpState.MASTER_PRIORITY;
+        notification.state() == VrrpState.BACKUP_PRIORITY
+            || notification.state() == VrrpState.MASTER_PRIORITY;
     if (notification.state() == VrrpState.BACKUP_PRIORITY) {
-      var unused = priorities.computeIfPresent(notification.name(), (name, before) -> notification.priority());
+      var unused =
+          priorities.computeIfPresent(
+              notification.name(), (name, before) -> notification.priority());
       return false;
     }
     boolean ends = notification.state() == VrrpState.STOP;

@@ -127,7 +127,9 @@ public final class PackedMap {
     return true;
   }
 
-  /** Returns the record with the given key, decoded by {@code decoder}, or null if there is none. */
+  /**
+   * Returns the record with the given key, decoded by {@code decoder}, or null if there is none.
+   */
   public <T> @Nullable T get(byte[] key, RecordDecoder<T> decoder) {
     int keyHash = (int) hash.hash(key, 0, key.length);
     byte[] segment = segments[segmentIndex(keyHash)];

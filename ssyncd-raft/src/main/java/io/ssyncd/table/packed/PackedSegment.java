@@ -169,9 +169,9 @@ final class PackedSegment {
   }
 
   /**
-   * Returns a segment with space for {@code newRecordCount} records that total {@code length} bytes. The
-   * given segment is reused unless it is too small or would be more than half empty. In those
-   * cases, a resized copy is returned.
+   * Returns a segment with space for {@code newRecordCount} records that total {@code length}
+   * bytes. The given segment is reused unless it is too small or would be more than half empty. In
+   * those cases, a resized copy is returned.
    */
   private static byte[] resizeToFit(byte[] segment, int newRecordCount, int totalRecordBytes) {
     int needed = SLOTS_AT + newRecordCount * SLOT_BYTES + totalRecordBytes;

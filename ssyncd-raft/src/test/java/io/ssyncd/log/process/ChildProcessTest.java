@@ -25,7 +25,8 @@ class ChildProcessTest {
   }
 
   @Test
-  void childUsesGivenWorkingDirectoryEnvironmentAndRedirections(@TempDir Path directory) throws Exception {
+  void childUsesGivenWorkingDirectoryEnvironmentAndRedirections(@TempDir Path directory)
+      throws Exception {
     Path file = directory.resolve("output");
     try (ChildProcess child =
         shell("cat; pwd; echo $LC_ALL $A $B >&2")

@@ -119,6 +119,7 @@ class ClusterMemberViewTest {
     var now = MemberReadiness.of(Map.of("http f1", Readiness.unavailable("its proxy is dead")));
     assertThat(successors.isMoreReadyForFailoverThanThisMember("b", now)).isTrue();
     assertThat(successors.isMoreReadyForFailoverThanThisMember("a", now)).isFalse();
-    assertThat(successors.isMoreReadyForFailoverThanThisMember("b", MemberReadiness.of(Map.of()))).isFalse();
+    assertThat(successors.isMoreReadyForFailoverThanThisMember("b", MemberReadiness.of(Map.of())))
+        .isFalse();
   }
 }

@@ -124,9 +124,14 @@ class TrackPolicyTest {
     TrackPolicy.TrackValue ready = new TrackPolicy.TrackValue(100, "written");
     assertThat(policy.lowerPriorityWhileClusterHasNoRecords(ready, null, verified, SECOND))
         .isEqualTo(ready);
-    assertThat(policy.lowerPriorityWhileClusterHasNoRecords(ready, "b may serve", verified, SECOND).value())
+    assertThat(
+            policy
+                .lowerPriorityWhileClusterHasNoRecords(ready, "b may serve", verified, SECOND)
+                .value())
         .isEqualTo(-254);
-    assertThat(policy.lowerPriorityWhileClusterHasNoRecords(ready, "b may serve", verified, 10 * SECOND))
+    assertThat(
+            policy.lowerPriorityWhileClusterHasNoRecords(
+                ready, "b may serve", verified, 10 * SECOND))
         .isEqualTo(
             new TrackPolicy.TrackValue(0, "the replicated state is still empty, and b may serve"));
     TrackPolicy.TrackValue alone = new TrackPolicy.TrackValue(50, "no majority");

@@ -88,6 +88,8 @@ final class NftRecordRouter {
    */
   int countRecords(String map, TableView replicatedState) {
     return replicatedState.counts().getOrDefault(new Scope(Kind.NFT, map), 0)
-        + findXtRecentConverterForMap(map).map(clients -> clients.countEntries(replicatedState)).orElse(0);
+        + findXtRecentConverterForMap(map)
+            .map(clients -> clients.countEntries(replicatedState))
+            .orElse(0);
   }
 }

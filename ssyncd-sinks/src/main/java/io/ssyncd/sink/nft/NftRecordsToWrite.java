@@ -37,7 +37,8 @@ record NftRecordsToWrite(
    * Returns the records that changed since the last write, or all records if a full scan is
    * cheaper.
    *
-   * @param lastWrittenRecords the records that the last write left in the map, or empty if they are unknown
+   * @param lastWrittenRecords the records that the last write left in the map, or empty if they are
+   *     unknown
    */
   static NftRecordsToWrite selectChangedSinceLastWrite(
       Map<SessionKey, SessionRecord> lastWrittenRecords, Map<SessionKey, SessionRecord> records) {

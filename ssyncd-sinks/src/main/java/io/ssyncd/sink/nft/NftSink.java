@@ -165,7 +165,8 @@ public final class NftSink implements SessionSink {
     NftDesiredElements wanted =
         new NftDesiredElements(map, order.table(), only, Optional.empty(), tally);
     return new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally)
-        .syncMapAndEstimateElementCount(backends.loadPredicateForValidBackends(map, kernelMaps, tally));
+        .syncMapAndEstimateElementCount(
+            backends.loadPredicateForValidBackends(map, kernelMaps, tally));
   }
 
   /**

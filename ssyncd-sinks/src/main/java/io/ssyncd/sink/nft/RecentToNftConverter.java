@@ -136,7 +136,8 @@ final class RecentToNftConverter {
    */
   OptionalLong deletionTimeOfMatchingXtRecentEntryMs(NftEntry element, TableView replicatedState) {
     String mark = Integer.toHexString(ByteBuffer.wrap(element.data().toArray()).getInt());
-    return replicatedState.droppedAtMs(new RecentKey(namePrefix + mark + nameSuffix, element.key()));
+    return replicatedState.droppedAtMs(
+        new RecentKey(namePrefix + mark + nameSuffix, element.key()));
   }
 
   /** Returns the configured table name pattern. */

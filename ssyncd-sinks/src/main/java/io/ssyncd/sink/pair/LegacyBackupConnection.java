@@ -210,7 +210,8 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
       }
     } catch (IOException e) {
       if (!closed.get()) {
-        log.info("Lost the connection to the legacy backup {}: {}", remoteAddressText(), e.getMessage());
+        log.info(
+            "Lost the connection to the legacy backup {}: {}", remoteAddressText(), e.getMessage());
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -41,7 +41,10 @@ record PoundDryRunReporter(
     for (HttpSession session : plan.toWrite()) {
       tally.planned(
           "write",
-          () -> PoundWritePlan.describeSession(session) + ": " + describeWhySessionNeedsWrite(session));
+          () ->
+              PoundWritePlan.describeSession(session)
+                  + ": "
+                  + describeWhySessionNeedsWrite(session));
     }
     if (!listUnreplicatedSessions) {
       return;

@@ -124,7 +124,9 @@ public final class PoundEndpoint implements Endpoint {
     this.monitor = new PoundMonitor(link);
     this.liveness =
         ReadinessPoller.withFixedInterval(
-            "the Pound of " + config.farm(), ReadinessPoller.INTERVAL, this::checkPoundHealthAndConfiguration);
+            "the Pound of " + config.farm(),
+            ReadinessPoller.INTERVAL,
+            this::checkPoundHealthAndConfiguration);
     this.unmappableScan =
         new ReadinessPoller(
             "the sessions of " + config.farm(),
@@ -366,7 +368,8 @@ public final class PoundEndpoint implements Endpoint {
       return Readiness.notReady(
           "the configuration that Pound runs with is unknown (" + unknown.get().code() + ")");
     }
-    return link.farm().farm() == null && replicatedState.counts().containsKey(Scope.farm(config.farm()))
+    return link.farm().farm() == null
+            && replicatedState.counts().containsKey(Scope.farm(config.farm()))
         ? Readiness.notReady("no pound.cfg is known for this farm (no-configuration)")
         : Readiness.READY;
   }

@@ -165,7 +165,8 @@ final class UnmappableSessionDetector {
   void scanIfNeeded(TableView replicatedState) {
     PoundFarm farm = link.farm().running();
     Optional<String> leaders = leadersDigest;
-    SessionScanConditions inputs = new SessionScanConditions(farm, leaders, replicatedState.epoch());
+    SessionScanConditions inputs =
+        new SessionScanConditions(farm, leaders, replicatedState.epoch());
     long now = System.nanoTime();
     boolean newLeader = scanned != null && scanned.leadershipPeriod() != inputs.leadershipPeriod();
     usedNanos

@@ -130,8 +130,7 @@ public final class ReadinessPoller implements AutoCloseable {
       long pauseNanos = 0;
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
         long before = ProcessorTime.nanos();
-        boolean first =
-            finishCheck(runCheck(beginCheck()));
+        boolean first = finishCheck(runCheck(beginCheck()));
         // The pause before the next check grows with the CPU time of this check. Ignore the CPU
         // time of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;

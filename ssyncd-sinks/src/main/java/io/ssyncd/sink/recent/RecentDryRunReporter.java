@@ -14,12 +14,15 @@ final class RecentDryRunReporter {
   /**
    * Reports the rows that the plan would write, remove and keep.
    *
-   * @param clockReference converts jiffies to wall-clock time; null if the jiffies counter is unreadable
+   * @param clockReference converts jiffies to wall-clock time; null if the jiffies counter is
+   *     unreadable
    */
   static void reportPlannedActions(
       RecentWritePlan plan, @Nullable JiffiesMoment clockReference, ScopeReport.Tally tally) {
     for (PlannedEntry planned : plan.entriesToWrite()) {
-      tally.planned("write", () -> planned.address() + ": " + describeWhyEntryNeedsWrite(planned, clockReference));
+      tally.planned(
+          "write",
+          () -> planned.address() + ": " + describeWhyEntryNeedsWrite(planned, clockReference));
     }
     plan.obsoleteRows()
         .forEach(
@@ -43,7 +46,8 @@ final class RecentDryRunReporter {
                     "leave", () -> address + ": the entry is not in the replicated state"));
   }
 
-  private static String describeWhyEntryNeedsWrite(PlannedEntry planned, @Nullable JiffiesMoment clockReference) {
+  private static String describeWhyEntryNeedsWrite(
+      PlannedEntry planned, @Nullable JiffiesMoment clockReference) {
     RecentRow row = planned.existingRow();
     if (row == null) {
       return "the entry is missing from the kernel table";

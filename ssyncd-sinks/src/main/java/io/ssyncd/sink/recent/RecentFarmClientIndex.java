@@ -42,7 +42,9 @@ final class RecentFarmClientIndex {
         (farm, scopes) -> {
           scopes.forEach(
               scope ->
-                  replicatedState.records(scope).forEach(r -> index.indexEntryIfNewestForClient(farm, r)));
+                  replicatedState
+                      .records(scope)
+                      .forEach(r -> index.indexEntryIfNewestForClient(farm, r)));
         });
     return index;
   }

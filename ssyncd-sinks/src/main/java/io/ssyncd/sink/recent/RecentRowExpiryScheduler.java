@@ -188,8 +188,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     return WarningCatalogue.REMOVAL_FAILED.createWarning(text);
   }
 
-  private void removeExpiredRows(KernelTable table, Duration entryLifetime, TableView replicatedState)
-      throws IOException {
+  private void removeExpiredRows(
+      KernelTable table, Duration entryLifetime, TableView replicatedState) throws IOException {
     long until = tables.overUntil(entryLifetime);
     List<RecentAddress> due = new ArrayList<>();
     for (RecentEntry entry : table.stampedUntil(until, tables.clock().width())) {
@@ -204,7 +204,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     }
   }
 
-  private void removeRowsUnlessRefreshed(KernelTable table, List<RecentAddress> expiredAddresses) throws IOException {
+  private void removeRowsUnlessRefreshed(KernelTable table, List<RecentAddress> expiredAddresses)
+      throws IOException {
     int removed = 0;
     try (TableFiles.Commands commands = tables.files().open(table.name())) {
       Map<RecentAddress, RecentRow> rows = tables.read(table.name());
@@ -221,7 +222,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
         }
       }
     } catch (NoSuchFileException e) {
-      expiredAddresses.forEach(table::settled); // The table was destroyed, so its rows need no removal.
+      expiredAddresses.forEach(
+          table::settled); // The table was destroyed, so its rows need no removal.
     }
     if (removed > 0) {
       log.info("Removed {} expired entries from the xt_recent table {}.", removed, table.name());

@@ -102,7 +102,8 @@ final class RecentWriteFormatDetector {
       JiffiesMoment moment)
       throws IOException {
     try (TableFiles.Commands commands = tables.files().open(table.name())) {
-      new LegacyModuleRecentWriter(commands, TablePolicy.Hits.PRESENCE, moment).sendRestoreCommand(sample);
+      new LegacyModuleRecentWriter(commands, TablePolicy.Hits.PRESENCE, moment)
+          .sendRestoreCommand(sample);
     } catch (NoSuchFileException | ClosedChannelException e) {
       throw e;
     } catch (IOException e) {

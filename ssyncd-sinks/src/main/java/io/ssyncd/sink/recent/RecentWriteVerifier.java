@@ -90,10 +90,12 @@ final class RecentWriteVerifier {
    * that ssyncd wrote. A slightly earlier timestamp also matches. The kernel's jiffies counter can
    * lag, and the kernel stores no timestamp that is ahead of that counter.
    */
-  private static boolean timestampMatches(long kernelJiffies, long wallMs, JiffiesMoment clockReference) {
+  private static boolean timestampMatches(
+      long kernelJiffies, long wallMs, JiffiesMoment clockReference) {
     long expected = clockReference.toJiffies(wallMs);
     JiffiesWidth width = clockReference.width();
-    long least = width.since(expected, clockReference.observed()) > 0 ? clockReference.observed() : expected;
+    long least =
+        width.since(expected, clockReference.observed()) > 0 ? clockReference.observed() : expected;
     return width.since(kernelJiffies, expected) <= TOLERANCE_TICKS
         && width.since(least, kernelJiffies) <= TOLERANCE_TICKS;
   }

@@ -98,8 +98,7 @@ class RecentSinkTest extends RecentSinkFixture {
   /** The warning must clear without another write, because a follower may not write for months. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void missingTableWarningEndsOnceTableIsCreatedOrNoLongerNeeded(boolean cleared)
-      throws Exception {
+  void missingTableWarningEndsOnceTableIsCreatedOrNoLongerNeeded(boolean cleared) throws Exception {
     replicateEntry("NoRule", v4(1), 5000);
     ScopeReport missing = write().get(0);
     assertThat(missing.complete()).isFalse();

@@ -167,7 +167,8 @@ final class NetlinkMaps implements NftMaps {
     sendDumpRequest(
         map.name(),
         message ->
-            NftElementCodec.readElements(message.attributes(), socket.lastDatagramCreationTimeMs(), each));
+            NftElementCodec.readElements(
+                message.attributes(), socket.lastDatagramCreationTimeMs(), each));
   }
 
   @Override
@@ -184,7 +185,8 @@ final class NetlinkMaps implements NftMaps {
       }
       long nowMs = System.currentTimeMillis();
       if (!fetchObjectsAndCheckAllExist(
-              map.name(), message -> NftElementCodec.readElements(message.attributes(), nowMs, found::add))
+              map.name(),
+              message -> NftElementCodec.readElements(message.attributes(), nowMs, found::add))
           && find(map.name()).isEmpty()) {
         throw new NoSuchFileException(map.name());
       }

@@ -221,7 +221,8 @@ final class NftMapTracker {
    * Updates the cached element, and returns whether its data or expiry changed enough to be
    * replicated.
    */
-  private boolean updateCacheAndCheckIfReplicationNeeded(int index, Element element, long expiryMs) {
+  private boolean updateCacheAndCheckIfReplicationNeeded(
+      int index, Element element, long expiryMs) {
     if (!known.valueEquals(index, element.data())) {
       known.setValue(index, element.data());
       known.setExpiryMs(index, expiryMs);
@@ -257,7 +258,8 @@ final class NftMapTracker {
     SessionRecord replicated = reporter.table().get(record.key());
     if (replicated == null) {
       return !beforeFirstScan
-          || !(wasDeletedInClusterAfterLastLocalUse(record) || wasMapClearedOrPurgedAfterLastUse(record))
+          || !(wasDeletedInClusterAfterLastLocalUse(record)
+              || wasMapClearedOrPurgedAfterLastUse(record))
           || skipOutdatedElement(index);
     }
     long replicatedEndMs = expiryMsOf(replicated, local);

@@ -179,13 +179,15 @@ final class NftProgramMaps implements NftMaps {
     return refused;
   }
 
-  private static void throwOnError(String errorContext, List<String> errorLines) throws IOException {
+  private static void throwOnError(String errorContext, List<String> errorLines)
+      throws IOException {
     if (!errorLines.isEmpty()) {
       String first = errorLines.get(0);
       if (first.contains("No such file or directory")) {
         throw new NoSuchFileException(errorContext);
       }
-      throw new IOException(errorContext + ": " + first.substring(0, Math.min(200, first.length())));
+      throw new IOException(
+          errorContext + ": " + first.substring(0, Math.min(200, first.length())));
     }
   }
 

@@ -54,7 +54,9 @@ public final class DumpEnd {
 
   void onFrame(PairFrame frame, long nanos) {
     lastFrameNanos = nanos;
-    if (endReason == How.NOT_YET && !mayBePartOfInitialDump(frame) && nanos - requestedNanos >= quietNanos) {
+    if (endReason == How.NOT_YET
+        && !mayBePartOfInitialDump(frame)
+        && nanos - requestedNanos >= quietNanos) {
       endReason = How.NEWS;
     }
   }

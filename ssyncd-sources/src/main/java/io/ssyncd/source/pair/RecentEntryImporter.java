@@ -244,9 +244,9 @@ final class RecentEntryImporter {
   }
 
   /**
-   * Returns the timestamps of an xt_recent ring buffer, oldest first. {@code oldestIndex} normally points
-   * to the oldest one. If the index is wrong, as with large rings, the values are sorted, which is
-   * safe because a 64-bit counter does not wrap.
+   * Returns the timestamps of an xt_recent ring buffer, oldest first. {@code oldestIndex} normally
+   * points to the oldest one. If the index is wrong, as with large rings, the values are sorted,
+   * which is safe because a 64-bit counter does not wrap.
    */
   static long[] orderTimestampsOldestFirst(long[] ring, int oldestIndex) {
     long[] turned = new long[ring.length];

@@ -245,7 +245,8 @@ public final class PollSchedule {
     for (TableScanState each : tables.values()) {
       share += each.scanCostNanos() / intervalIgnoringOtherTablesNanos(each);
     }
-    long pause = (long) (intervalIgnoringOtherTablesNanos(tableState) * Math.max(1, share / maxShare));
+    long pause =
+        (long) (intervalIgnoringOtherTablesNanos(tableState) * Math.max(1, share / maxShare));
     long warmUp = Math.max(WARM_UP_NANOS, (long) (tableState.scanCostNanos() / WARM_UP_SHARE));
     return tableState.scans < LOOKS_WEIGHED ? Math.min(pause, warmUp) : pause;
   }

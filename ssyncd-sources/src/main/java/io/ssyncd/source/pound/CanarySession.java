@@ -51,7 +51,8 @@ final class CanarySession {
    * Creates the dummy session for one dump, in the first service that has sticky sessions and a
    * backend.
    *
-   * @param dumpSequenceNumber distinguishes this dummy session from earlier ones that are still in Pound
+   * @param dumpSequenceNumber distinguishes this dummy session from earlier ones that are still in
+   *     Pound
    * @return empty if the farm has no such service
    */
   static Optional<HttpSession> create(FarmConfig farm, String farmName, long dumpSequenceNumber) {

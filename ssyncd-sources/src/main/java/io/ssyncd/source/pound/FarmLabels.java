@@ -99,10 +99,13 @@ final class FarmLabels {
   static FarmLabels forStickyServices(FarmConfig config, List<PoundServiceIdentity> services) {
     return new FarmLabels(
         config,
-        services.stream().filter(each -> findServiceInConfig(config, each).keepsSessions()).toList());
+        services.stream()
+            .filter(each -> findServiceInConfig(config, each).keepsSessions())
+            .toList());
   }
 
-  private static FarmConfig.Service findServiceInConfig(FarmConfig config, PoundServiceIdentity service) {
+  private static FarmConfig.Service findServiceInConfig(
+      FarmConfig config, PoundServiceIdentity service) {
     return config.listeners().get(service.listener()).services().get(service.service());
   }
 
@@ -112,7 +115,8 @@ final class FarmLabels {
     Map<ServiceWithStableIds, List<ServiceKey>> texts = new LinkedHashMap<>();
     Map<ServiceKey, List<CandidateServiceForStableId>> owners = new HashMap<>();
     for (PoundServiceIdentity names : services) {
-      ServiceWithStableIds service = new ServiceWithStableIds(names, findServiceInConfig(config, names));
+      ServiceWithStableIds service =
+          new ServiceWithStableIds(names, findServiceInConfig(config, names));
       int number = equal.merge(names.port() + " " + names.combinedIdentityText(), 1, Integer::sum);
       backendsByPort
           .computeIfAbsent(service.port, p -> new HashSet<>())

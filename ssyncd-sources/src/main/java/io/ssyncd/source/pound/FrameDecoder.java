@@ -245,7 +245,8 @@ public final class FrameDecoder {
     }
   }
 
-  private void requireExpectedFarmName(ByteBuffer in, int nameOffset, int availableBytes, int nameLength)
+  private void requireExpectedFarmName(
+      ByteBuffer in, int nameOffset, int availableBytes, int nameLength)
       throws MalformedFrameException {
     boolean same = nameLength == farmBytes.length;
     for (int i = 0; same && i < availableBytes; i++) {

@@ -32,15 +32,18 @@ final class PoundConfigDigest {
   /**
    * Adds a service.
    *
-   * @param sessionIdDirective the {@code ID} from its Session block, or empty if the session type has none
+   * @param sessionIdDirective the {@code ID} from its Session block, or empty if the session type
+   *     has none
    * @param requestMatchingRules the configuration lines that select the service's requests
    */
-  void addService(Service service, String sessionIdDirective, SortedSet<String> requestMatchingRules) {
+  void addService(
+      Service service, String sessionIdDirective, SortedSet<String> requestMatchingRules) {
     List<String> lines = new ArrayList<>();
     lines.add("service " + service.name());
     lines.addAll(requestMatchingRules);
     if (service.keepsSessions()) {
-      lines.add("session " + service.type() + " " + service.ttl().toSeconds() + " " + sessionIdDirective);
+      lines.add(
+          "session " + service.type() + " " + service.ttl().toSeconds() + " " + sessionIdDirective);
       SortedSet<String> backends = new TreeSet<>();
       service.backends().forEach(backend -> backends.add(formatBackendForDigest(backend)));
       lines.addAll(backends);

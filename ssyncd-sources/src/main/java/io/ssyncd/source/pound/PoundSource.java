@@ -176,7 +176,7 @@ public final class PoundSource implements SessionSource {
   private boolean checkMayPublishAndHandlePoundRestart(PeerProcess poundProcess) {
     Intake to;
     synchronized (lock) {
-      to = publisher.ingestQueue();
+      to = publisher.currentIntake();
       if (to == null || publisher.state() == SessionChangePublisher.State.REPLACED) {
         return false;
       }
@@ -222,7 +222,7 @@ public final class PoundSource implements SessionSource {
   private PoundKeyScheme selectKeyScheme() {
     Intake to;
     synchronized (lock) {
-      to = publisher.ingestQueue();
+      to = publisher.currentIntake();
     }
     return selectKeyScheme(to != null && to.readsLabels());
   }
@@ -279,7 +279,7 @@ public final class PoundSource implements SessionSource {
       // Enable the publishing of live session events before comparing Pound's sessions with the
       // replicated state, so that no change during the comparison is missed.
       run = publisher.startPublishingAndReturnRunId(keyScheme);
-      to = publisher.ingestQueue();
+      to = publisher.currentIntake();
     }
     if (run == null || to == null) {
       return;
@@ -368,7 +368,7 @@ public final class PoundSource implements SessionSource {
     }
     rewriteRequestedAtError = error;
     synchronized (lock) {
-      if (publisher.ingestQueue() == null) {
+      if (publisher.currentIntake() == null) {
         return;
       }
       publisher.onPoundRestarted();
@@ -443,7 +443,7 @@ public final class PoundSource implements SessionSource {
     }
     synchronized (lock) {
       return publisher.state() == SessionChangePublisher.State.REPORTING
-          ? publisher.ingestQueue()
+          ? publisher.currentIntake()
           : null;
     }
   }

@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * line, but attribute values contain raw bytes, and only quotes are escaped, with a backslash.
  *
  * <p>Bytes of a key or name that are special in XML are mapped to Unicode's private use area;
- * {@link #decodeAttributeValue} reverses the mapping. Backend elements are dropped, because they are not
- * needed and a UNIX socket address is printed as binary data.
+ * {@link #decodeAttributeValue} reverses the mapping. Backend elements are dropped, because they
+ * are not needed and a UNIX socket address is printed as binary data.
  */
 final class PoundctlXmlReader extends Reader {
   /** An upper bound on the line length that poundctl prints for a session or a service. */

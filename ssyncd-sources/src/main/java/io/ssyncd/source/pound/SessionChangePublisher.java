@@ -137,7 +137,7 @@ final class SessionChangePublisher {
     return state;
   }
 
-  @Nullable Intake ingestQueue() {
+  @Nullable Intake currentIntake() {
     return intake;
   }
 
@@ -339,7 +339,8 @@ final class SessionChangePublisher {
     Mirrored mirrored = link.mirror().find(sessionInLocalPound.key());
     HttpSession lastReplicated = mirrored == null ? null : mirrored.lastVersionSubmittedToCluster();
     HttpSession newest =
-        lastReplicated != null && doesReplicatedSessionSupersedeLocal(lastReplicated, sessionInLocalPound)
+        lastReplicated != null
+                && doesReplicatedSessionSupersedeLocal(lastReplicated, sessionInLocalPound)
             ? keyScheme.toReplicatedSession(lastReplicated).orElse(sessionWithNewKey)
             : sessionWithNewKey;
     boolean done =

@@ -162,6 +162,7 @@ final class CachedRecentRow {
     }
     return timestamps.length <= RecentEntry.MAX_STAMPS
         ? timestamps
-        : Arrays.copyOfRange(timestamps, timestamps.length - RecentEntry.MAX_STAMPS, timestamps.length);
+        : Arrays.copyOfRange(
+            timestamps, timestamps.length - RecentEntry.MAX_STAMPS, timestamps.length);
   }
 }

@@ -224,11 +224,9 @@ public final class JiffiesClock {
       JiffiesReader.Reading next = reader.read();
       result.addReading(next);
       if (i < READINGS / 2) {
-        beginOfFirstHalf =
-            Math.min(beginOfFirstHalf, result.estimateCalibrationStartNanos(next));
+        beginOfFirstHalf = Math.min(beginOfFirstHalf, result.estimateCalibrationStartNanos(next));
       } else {
-        beginOfSecondHalf =
-            Math.min(beginOfSecondHalf, result.estimateCalibrationStartNanos(next));
+        beginOfSecondHalf = Math.min(beginOfSecondHalf, result.estimateCalibrationStartNanos(next));
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
         // A new tick started between the previous reading of the jiffies counter and this one. The

@@ -302,7 +302,9 @@ class NftMapTrackerTest {
     assertThat(map.removeElementsNotSeenInThisScan(map.keysNotSeenInThisScan(10, Long.MAX_VALUE)))
         .isTrue();
     assertThat(intake.table().get(key())).isNull();
-    assertThat(map.wasElementSeenInLastScan(CLIENT)).as("while the deletion is not confirmed").isTrue();
+    assertThat(map.wasElementSeenInLastScan(CLIENT))
+        .as("while the deletion is not confirmed")
+        .isTrue();
     reporter.confirm();
     assertThat(map.wasElementSeenInLastScan(CLIENT)).isFalse();
   }

@@ -56,10 +56,16 @@ final class MishapCatalog {
             "nft-ruleset-flushed", target -> target.runShell("nft flush ruleset"), loadNft),
         // "nft flush table" deletes the table's rules but keeps its maps.
         persistentFault(
-            "nft-rules-deleted", target -> flushNftObjectIfFarmTableExists(target, "table inet shop"), loadNft),
-        selfHealingFault("nft-map-flushed", target -> flushNftObjectIfFarmTableExists(target, "map inet shop clients4")),
+            "nft-rules-deleted",
+            target -> flushNftObjectIfFarmTableExists(target, "table inet shop"),
+            loadNft),
+        selfHealingFault(
+            "nft-map-flushed",
+            target -> flushNftObjectIfFarmTableExists(target, "map inet shop clients4")),
         persistentFault(
-            "nft-backends-flushed", target -> flushNftObjectIfFarmTableExists(target, "set inet shop backends"), loadNft),
+            "nft-backends-flushed",
+            target -> flushNftObjectIfFarmTableExists(target, "set inet shop backends"),
+            loadNft),
         persistentFault(
             "nft-masquerade-deleted",
             target -> flushNftObjectIfFarmTableExists(target, "chain inet shop answers"),
@@ -140,7 +146,8 @@ final class MishapCatalog {
             restoreConfig));
   }
 
-  private static void killPoundWorkerIfRunning(Mishap.Target target) throws IOException, InterruptedException {
+  private static void killPoundWorkerIfRunning(Mishap.Target target)
+      throws IOException, InterruptedException {
     if (target.pound().workerProcess().isPresent()) {
       target.pound().killWorker();
     }
@@ -286,7 +293,8 @@ final class MishapCatalog {
         selfHealingFault(
             "track-file-deleted",
             target ->
-                Files.deleteIfExists(target.balancer().runDirectoryTmpfs().path().resolve("ready"))),
+                Files.deleteIfExists(
+                    target.balancer().runDirectoryTmpfs().path().resolve("ready"))),
         persistentFault(
             "data-disk-full",
             target -> target.balancer().dataDisk().fill(),

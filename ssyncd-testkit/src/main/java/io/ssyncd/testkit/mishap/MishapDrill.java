@@ -111,7 +111,8 @@ public final class MishapDrill {
   }
 
   private static void createCertificates(MishapTestbed.TestbedSettings settings) {
-    List<String> command = new ArrayList<>(List.of(settings.distribution().ssyncdPath().toString()));
+    List<String> command =
+        new ArrayList<>(List.of(settings.distribution().ssyncdPath().toString()));
     command.addAll(
         List.of(
             "tls",

@@ -24,7 +24,8 @@ record Status(Balancer balancer, int exitCode, JsonNode json, @Nullable String e
   static Status fetchFrom(Balancer balancer) {
     try {
       ControlCall.Reply reply =
-          ControlCall.send(balancer.daemon().controlSocket(), ControlCall.newRequest("status"), TIMEOUT);
+          ControlCall.send(
+              balancer.daemon().controlSocket(), ControlCall.newRequest("status"), TIMEOUT);
       return new Status(balancer, reply.exitCode(), reply.result(), reply.error());
     } catch (IOException e) {
       return new Status(balancer, NO_RESPONSE, MissingNode.getInstance(), e.getMessage());

@@ -66,7 +66,10 @@ final class DatasetWorkload implements Workload {
         .as("live dataset on %s", leader.name())
         .isEqualTo(generations.get(newest));
     for (DaemonMember member : testbed.cluster().members()) {
-      assertThat(TestbedRequests.fetchDatasetStatus(member).path("generations").findValuesAsText("name"))
+      assertThat(
+              TestbedRequests.fetchDatasetStatus(member)
+                  .path("generations")
+                  .findValuesAsText("name"))
           .as("catalogue on %s", member.name())
           .containsExactlyElementsOf(generations.keySet());
       // Require only the newest dataset snapshot on each member's disk. A member that was down

@@ -85,7 +85,10 @@ class CheckCommandTest {
     command.addAll(List.of(wrapper));
     command.addAll(
         List.of(
-            Distribution.currentBuild().ssyncdPath().toString(), "--check", "-c", config.toString()));
+            Distribution.currentBuild().ssyncdPath().toString(),
+            "--check",
+            "-c",
+            config.toString()));
     return ExternalCommand.run(command).assertSuccess();
   }
 

@@ -169,7 +169,8 @@ class WriteTest {
     assertThat(text.stderr()).contains("has no snapshot");
     assertThat(report.path("result").asText()).isEqualTo("unavailable");
     assertThat(report.path("index").asLong()).isZero();
-    assertThat(java.nio.file.Files.readString(alone.keepalivedTrackFile(), StandardCharsets.US_ASCII))
+    assertThat(
+            java.nio.file.Files.readString(alone.keepalivedTrackFile(), StandardCharsets.US_ASCII))
         .isEqualTo("0\n");
     assertThat(alone.pound("f1").sessions()).isEmpty();
   }

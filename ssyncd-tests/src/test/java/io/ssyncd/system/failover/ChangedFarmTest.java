@@ -206,7 +206,8 @@ class ChangedFarmTest {
     }
 
     private Set<Farm.Backend> backends(Host host) {
-      Set<Farm.Backend> all = new HashSet<>(FarmChange.allBackendsOf(farm(host, FarmChange::before)));
+      Set<Farm.Backend> all =
+          new HashSet<>(FarmChange.allBackendsOf(farm(host, FarmChange::before)));
       all.addAll(FarmChange.allBackendsOf(farm(host, FarmChange::after)));
       return all;
     }

@@ -86,7 +86,8 @@ class PairTest {
     assertThat(keyless.stderr()).contains("--key-file").contains("--insecure");
 
     ExternalCommand.Result usage =
-        ExternalCommand.run(List.of(Distribution.currentBuild().ssyncdPath().toString(), "-p", "9999"));
+        ExternalCommand.run(
+            List.of(Distribution.currentBuild().ssyncdPath().toString(), "-p", "9999"));
     assertThat(usage.exitCode()).isEqualTo(64);
     assertThat(usage.stderr()).contains("-p", "(-M or -B)");
 

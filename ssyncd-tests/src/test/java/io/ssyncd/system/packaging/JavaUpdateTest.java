@@ -36,7 +36,8 @@ class JavaUpdateTest {
 
   @Test
   void hooksStillRunAfterDaemonsJdkIsDeleted() throws IOException {
-    assumeTrue(NetworkNamespace.isRunningAsRoot(), "the check of a file set needs a mount namespace");
+    assumeTrue(
+        NetworkNamespace.isRunningAsRoot(), "the check of a file set needs a mount namespace");
     Path jdk = copyJdk();
     Path set = Files.createDirectory(dir.resolve("web"));
     Path bin = Files.createDirectory(dir.resolve("bin"));

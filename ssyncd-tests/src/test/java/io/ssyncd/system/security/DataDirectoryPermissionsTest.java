@@ -51,7 +51,8 @@ class DataDirectoryPermissionsTest {
             .isEmpty();
         assertThat(daemon.readLog())
             .containsOnlyOnce("could access " + member.dataDirectory() + " (mode 755)");
-        assertThat(member.keepalivedTrackFile()).satisfies(file -> assertThat(mode(file)).isEqualTo(0644));
+        assertThat(member.keepalivedTrackFile())
+            .satisfies(file -> assertThat(mode(file)).isEqualTo(0644));
       }
     }
   }

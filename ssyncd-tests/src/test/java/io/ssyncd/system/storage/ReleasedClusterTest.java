@@ -103,7 +103,8 @@ class ReleasedClusterTest {
       // Clear all records first, because a restore keeps records that were used after the snapshot
       // was saved.
       for (RecordStore store : testbed.recordStores()) {
-        TestbedRequests.sendExpectingSuccess(leader, newRequest("clear").put("kind", store.recordKind()));
+        TestbedRequests.sendExpectingSuccess(
+            leader, newRequest("clear").put("kind", store.recordKind()));
       }
       leader
           .runCtl("snapshot", "restore", released.savedTable().toString(), "--yes")

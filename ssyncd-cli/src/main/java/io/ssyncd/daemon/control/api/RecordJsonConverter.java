@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  * client must go through {@link SecretRedactor}. The JSON field {@code name} holds an alias that is
  * safe to show in place of a secret key.
  *
- * @param localConfigLookup looks up a replicated record's service and backend in this host's pound.cfg
+ * @param localConfigLookup looks up a replicated record's service and backend in this host's
+ *     pound.cfg
  */
 public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords localConfigLookup) {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;

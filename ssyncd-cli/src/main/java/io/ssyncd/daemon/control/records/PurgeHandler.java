@@ -156,7 +156,8 @@ public final class PurgeHandler implements ControlHandler {
     report.open().forEach(members.putArray("open")::add);
     report.away().forEach(members.putArray("away")::add);
     if (!tablesWithoutDeleteSupport.isEmpty()) {
-      tablesWithoutDeleteSupport.forEach(scope -> document.withArray("stays").add(scope.toString()));
+      tablesWithoutDeleteSupport.forEach(
+          scope -> document.withArray("stays").add(scope.toString()));
     }
     return document;
   }

@@ -106,7 +106,8 @@ final class RecordDisplayOrder {
       SessionKey first = equal.get(0).key();
       parts
           .computeIfAbsent(
-              RecordGroupKey.of(first, converter.poundServiceFields(first)), part -> new ArrayList<>())
+              RecordGroupKey.of(first, converter.poundServiceFields(first)),
+              part -> new ArrayList<>())
           .addAll(equal);
     }
     return parts.values();

@@ -72,7 +72,9 @@ public final class RecordQueryHandlers {
     item.put("count", count);
     if (scope.kind().isProxy()) {
       item.putArray("services")
-          .addAll(sessionCountsPerPoundService(node.table().groups(scope), RecordJsonConverter.forNode(node)));
+          .addAll(
+              sessionCountsPerPoundService(
+                  node.table().groups(scope), RecordJsonConverter.forNode(node)));
     }
     return item;
   }

@@ -189,7 +189,9 @@ public final class ControlSocket implements AutoCloseable {
       }
       // Refuse the client only if the connection limit was exceeded at accept time, is still
       // exceeded now, and no long-running stream can be closed to free a slot.
-      if (!wasWithinConnectionLimitAtAccept && !isWithinConnectionLimit() && !closeOldestStreamingConnection()) {
+      if (!wasWithinConnectionLimitAtAccept
+          && !isWithinConnectionLimit()
+          && !closeOldestStreamingConnection()) {
         connection.sendError(
             ExitCode.TRY_AGAIN,
             "the daemon has reached its limit of "

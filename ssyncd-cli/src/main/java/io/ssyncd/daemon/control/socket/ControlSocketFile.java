@@ -52,7 +52,8 @@ final class ControlSocketFile {
   static ServerSocketChannel listen(
       ControlAccessRole role, Path path, Set<PosixFilePermission> mode, Optional<String> group)
       throws IOException {
-    createSocketDirectoryIfMissing(path, role == ControlAccessRole.GROUP ? group : Optional.empty());
+    createSocketDirectoryIfMissing(
+        path, role == ControlAccessRole.GROUP ? group : Optional.empty());
     requireDirectoryNotWorldWritable(path);
     if (role != ControlAccessRole.GROUP) {
       makeDirectoryTraversable(path, role);
@@ -122,7 +123,8 @@ final class ControlSocketFile {
     }
   }
 
-  private static void createSocketDirectoryIfMissing(Path socket, Optional<String> group) throws IOException {
+  private static void createSocketDirectoryIfMissing(Path socket, Optional<String> group)
+      throws IOException {
     Path directory = socket.getParent();
     if (directory == null || Files.isDirectory(directory)) {
       return;

@@ -274,8 +274,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                 requireElectionEligibility()
                     .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
                     .thenCompose(
-                        allowed ->
-                            allowed ? handler.apply(request) : blockedRequestFailure())));
+                        allowed -> allowed ? handler.apply(request) : blockedRequestFailure())));
   }
 
   @Override

@@ -100,7 +100,11 @@ final class KeyExchange {
   }
 
   private static byte[] computeSharedKeyProof(
-      SharedKey key, String label, HandshakeRequest handshake, byte[] clientNonce, byte[] serverNonce) {
+      SharedKey key,
+      String label,
+      HandshakeRequest handshake,
+      byte[] clientNonce,
+      byte[] serverNonce) {
     return key.proof(
         SharedKey.part(label),
         SharedKey.part(handshake.cluster()),

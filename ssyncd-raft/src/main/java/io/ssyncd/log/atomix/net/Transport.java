@@ -400,7 +400,8 @@ public final class Transport {
   /** Returns the current TLS and network problems that need an operator's attention. */
   public List<LogWarning> warnings() {
     List<LogWarning> all = new ArrayList<>(tls == null ? List.of() : tls.warnings());
-    if (outgoing.values().stream().anyMatch(OutboundConnection::didConnectFailBecauseSourceIsLoopback)) {
+    if (outgoing.values().stream()
+        .anyMatch(OutboundConnection::didConnectFailBecauseSourceIsLoopback)) {
       all.add(
           new LogWarning(
               "bound-to-loopback",

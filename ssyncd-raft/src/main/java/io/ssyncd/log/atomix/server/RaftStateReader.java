@@ -83,7 +83,9 @@ public final class RaftStateReader {
     // Keep the highest applied index seen so far, so that the reported index does not decrease
     // while a received snapshot is waiting to be loaded.
     highestAppliedIndex.accumulate(
-        complete ? Math.max(applied, lastIndexAppliedToStateMachine) : lastIndexAppliedToStateMachine);
+        complete
+            ? Math.max(applied, lastIndexAppliedToStateMachine)
+            : lastIndexAppliedToStateMachine);
     return highestAppliedIndex.get();
   }
 

@@ -59,7 +59,8 @@ public final class DiskSpaceMonitor implements Runnable {
         }
         lowSpaceWarning = Optional.of(text);
       }
-      case BELOW_MINIMUM -> transferLeadershipAndHalt(space.describeFreeAndRequiredSpace(measurement.freeBytes()));
+      case BELOW_MINIMUM ->
+          transferLeadershipAndHalt(space.describeFreeAndRequiredSpace(measurement.freeBytes()));
     }
   }
 

@@ -133,7 +133,8 @@ public final class SnapshotTaker {
     CompletableFuture<Void> done = new CompletableFuture<>();
     pendingRequests.add(done);
     var unused = done.whenComplete((ok, error) -> pendingRequests.remove(done));
-    executeUnlessStopped(() -> registerSnapshotRequest(done, appendNoOp), context.getThreadContext());
+    executeUnlessStopped(
+        () -> registerSnapshotRequest(done, appendNoOp), context.getThreadContext());
     if (stopped) {
       stop();
     }

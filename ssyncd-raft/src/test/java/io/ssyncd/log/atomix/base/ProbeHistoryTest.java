@@ -22,9 +22,13 @@ class ProbeHistoryTest {
       now += PROBE_INTERVAL;
       for (ProbeHistory direction : working) {
         direction.recordSuccess(now);
-        reported |= out.isWorkingWhileOppositeDirectionFails(in, now) || in.isWorkingWhileOppositeDirectionFails(out, now);
+        reported |=
+            out.isWorkingWhileOppositeDirectionFails(in, now)
+                || in.isWorkingWhileOppositeDirectionFails(out, now);
       }
-      reported |= out.isWorkingWhileOppositeDirectionFails(in, now) || in.isWorkingWhileOppositeDirectionFails(out, now);
+      reported |=
+          out.isWorkingWhileOppositeDirectionFails(in, now)
+              || in.isWorkingWhileOppositeDirectionFails(out, now);
     }
     return reported;
   }
