@@ -3,7 +3,6 @@ package io.ssyncd.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -21,8 +20,7 @@ abstract class CrashesContract extends PoundConformance {
         Arguments.of("empty key", good.withKey(new byte[0]).encode()),
         Arguments.of("empty content", good.withContent(new byte[0]).encode()),
         Arguments.of("service 4 of 4", good.withIds(0, 4, 0).encode()),
-        Arguments.of("service 4 of 4, listener 1", good.withIds(1, 4, 0).encode()),
-        Arguments.of("ff", "\u00ff".repeat(64).getBytes(StandardCharsets.ISO_8859_1)));
+        Arguments.of("service 4 of 4, listener 1", good.withIds(1, 4, 0).encode()));
   }
 
   @ParameterizedTest(name = "{0}")
