@@ -168,8 +168,12 @@ class ClockJumpTest {
     setClockOffset(follower, Duration.ZERO);
 
     assertThat(RecoveryAssertions.assertRecovered(cluster, acknowledged, clients)).isSameAs(leader);
+    // A standby may forward its last sessions after the failover. They reach the new leader's Pound
+    // later, so only the sessions acknowledged until now must be there.
+    int acknowledgedBeforeFailover = acknowledged.count();
     leader.simulatePowerLoss();
     DaemonMember successor = cluster.awaitLeader();
-    assertThat(successor.pound("f1").sessionCount()).isGreaterThanOrEqualTo(acknowledged.count());
+    assertThat(successor.pound("f1").sessionCount())
+        .isGreaterThanOrEqualTo(acknowledgedBeforeFailover);
   }
 }
