@@ -115,7 +115,7 @@ final class DumpEndDetector {
     return result;
   }
 
-  /** Counts a received session other than one of ssyncd's own test sessions. */
+  /** Counts one client session that Pound has sent as part of the running dump. */
   void onSessionFrame() {
     frames++;
   }

@@ -143,10 +143,10 @@ public final class GuardedLogWriter extends RaftLogWriter {
     if (index - 1 <= commitIndex.getAsLong() && index - 1 <= delegate.getLastIndex()) {
       return;
     }
-    // Atomix is about to delete all log segments, so reset the stored acknowledged index to 0.
-    // Otherwise, after a crash, the startup check could report that acknowledged entries were lost.
-    // Elections stay safe, because this member votes only for candidates whose logs reach the index
-    // of its snapshot (Raft paper, section 5.4.1).
+    // Atomix is about to delete all log segments. First forget which entries this member has
+    // acknowledged, or the startup check would report them as lost after a crash. The snapshot now
+    // holds those entries, and this member votes only for candidates whose logs reach the
+    // snapshot's index (Raft paper, section 5.4.1).
     prepareForTruncation(0);
     delegate.reset(index);
     reader.reset(index);
