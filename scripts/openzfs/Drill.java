@@ -23,7 +23,7 @@ final class Drill extends TwoPools {
     snapshot(a);
     is("changed", a.mayHaveChangedSinceSnapshot(last), false);
     is("difference", snapshot(a), 0L);
-    a.takeOffline(1);
+    a.makeUnavailableToApplications(1);
     a.makeAvailableToApplications(1);
     is("difference after a mount", snapshot(a), 0L);
     sh("zfs snapshot $A/www@theirs");
@@ -128,8 +128,8 @@ final class Drill extends TwoPools {
     cut(a, b, MB);
     b.prepareToPromoteReplica(common, 2);
     b.makeAvailableToApplications(2);
-    a.takeOffline(2);
-    a.convertToReplica(2);
+    a.makeUnavailableToApplications(2);
+    a.convertLiveDatasetToReplica(2);
     a.rollBackReplica(common, 2);
     sh("echo 2 >/$B/www/child/g");
     last = new GenerationName(1, last.number() + 1);
@@ -221,22 +221,22 @@ final class Drill extends TwoPools {
       String pid = sh("cd /$A/www; " + how + " sleep 600 >/dev/null 2>&1 & sleep 2; echo $!");
       try {
         snapshot(a);
-        fails(FailureReason.BUSY, () -> a.takeOffline(1));
+        fails(FailureReason.BUSY, () -> a.makeUnavailableToApplications(1));
       } finally {
         sh("kill " + pid + "; sleep 1");
       }
     }
-    a.takeOffline(1);
+    a.makeUnavailableToApplications(1);
   }
 
   /** Its mount is its own, and keeps nothing from being taken down. */
   void container() throws Exception {
     String pid = sh("cd /$A/www; unshare -m sleep 600 >/dev/null 2>&1 & sleep 2; echo $!");
     try {
-      a.takeOffline(1);
+      a.makeUnavailableToApplications(1);
       copy(a, b, MB);
       sh("echo 1 >/proc/" + pid + "/cwd/late");
-      a.convertToReplica(1);
+      a.convertLiveDatasetToReplica(1);
       sh("! touch /proc/" + pid + "/cwd/later");
       b.prepareToPromoteReplica(last, 1);
       b.makeAvailableToApplications(1);
@@ -251,9 +251,9 @@ final class Drill extends TwoPools {
   void intentLogAtRelease() throws Exception {
     sh("zfs create $A/www/child");
     crashAfterFsync("/$A/www/child");
-    a.takeOffline(1);
+    a.makeUnavailableToApplications(1);
     copy(a, b, MB);
-    a.convertToReplica(1);
+    a.convertLiveDatasetToReplica(1);
     b.prepareToPromoteReplica(last, 1);
     b.makeAvailableToApplications(1);
     is("the fsynced file", sh("cat /$B/www/child/logged"), "acknowledged");
@@ -265,13 +265,13 @@ final class Drill extends TwoPools {
     GenerationName common = last;
     b.prepareToPromoteReplica(common, 1);
     b.makeAvailableToApplications(1);
-    a.takeOffline(1);
+    a.makeUnavailableToApplications(1);
     GenerationName retired = new GenerationName(0, common.number() + 1);
     boolean changed = a.takeSnapshot(retired, common) > 0;
     if (!changed) {
       a.pruneSnapshots(Set.of(retired), Set.of());
     }
-    a.convertToReplica(1);
+    a.convertLiveDatasetToReplica(1);
     if (changed) {
       a.rollBackReplica(common, 1);
     }
@@ -295,7 +295,7 @@ final class Drill extends TwoPools {
   void interruptedReplay() throws Exception {
     sh("echo 1 >/$A/www/f");
     snapshot(a);
-    a.takeOffline(1);
+    a.makeUnavailableToApplications(1);
     sh("d=$(mktemp -d /tmp/ssyncd-replay-XXXX)/mnt; mkdir $d; mount -cit zfs -o ro $A/www $d");
     a = open("a/" + top);
     a.makeAvailableToApplications(1);
@@ -346,9 +346,9 @@ final class Drill extends TwoPools {
     b.prepareToPromoteReplica(common, 1);
     b.makeAvailableToApplications(1);
     sh("echo 1 >/$A/www/alone");
-    a.takeOffline(1);
+    a.makeUnavailableToApplications(1);
     snapshot(a);
-    a.convertToReplica(1);
+    a.convertLiveDatasetToReplica(1);
     a.rollBackReplica(common, 1);
     is("after a rewind", sh(ofCopy), before);
     is("reserved twice", sh("zfs get -Hpo value reservation $A/copies/www.lost-1"), "0");
@@ -367,8 +367,8 @@ final class Drill extends TwoPools {
   void filesAtMountPoint() throws Exception {
     sh("zfs create -o mountpoint=/mnt/$A/child $A/www/child");
     copy(a, b, MB);
-    a.takeOffline(1);
-    a.convertToReplica(1);
+    a.makeUnavailableToApplications(1);
+    a.convertLiveDatasetToReplica(1);
     sh("mkdir -p /$B/www /mnt/$A/child; echo 1 >/$B/www/here; echo 2 >/mnt/$A/child/late");
     DatasetDriver.DiskStatus before = b.diskStatus();
     b.prepareToPromoteReplica(last, 1);
@@ -395,9 +395,9 @@ final class Drill extends TwoPools {
     sh("cd /$A; mkdir www/upper www/work lower merged");
     String layers = "lowerdir=/$A/lower,upperdir=/$A/www/upper,workdir=/$A/www/work";
     sh("modprobe overlay; mount -t overlay none /$A/merged -o " + layers);
-    fails(FailureReason.BUSY, () -> a.takeOffline(1));
+    fails(FailureReason.BUSY, () -> a.makeUnavailableToApplications(1));
     sh("umount /$A/merged");
-    a.takeOffline(1);
+    a.makeUnavailableToApplications(1);
   }
 
   void dryRun() throws Exception {

@@ -19,9 +19,9 @@ final class InUnit {
       to.pullSnapshot(FIRST, from.offerSnapshotForTransfer(FIRST), 1);
       return;
     }
-    from.takeOffline(1);
+    from.makeUnavailableToApplications(1);
     from.takeSnapshot(LAST, FIRST);
-    from.convertToReplica(1);
+    from.convertLiveDatasetToReplica(1);
     to.pullSnapshot(LAST, from.offerSnapshotForTransfer(LAST), 1);
     to.prepareToPromoteReplica(LAST, 1);
     to.makeAvailableToApplications(1);

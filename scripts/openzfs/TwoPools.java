@@ -108,8 +108,8 @@ class TwoPools {
         last,
         new SnapshotOffer() {
           @Override
-          public List<DatasetOrSubvolume> datasetsOrSubvolumes() {
-            return offer.datasetsOrSubvolumes();
+          public List<DatasetOrSubvolume> offeredDatasetsOrSubvolumes() {
+            return offer.offeredDatasetsOrSubvolumes();
           }
 
           @Override
@@ -148,8 +148,8 @@ class TwoPools {
 
   void handOver(DatasetDriver from, DatasetDriver to) throws Exception {
     String before = files(from);
-    from.takeOffline(1);
-    from.convertToReplica(1);
+    from.makeUnavailableToApplications(1);
+    from.convertLiveDatasetToReplica(1);
     String id = to.prepareToPromoteReplica(last, 1);
     to.makeAvailableToApplications(1);
     is("live", to.liveDatasetId(), id);

@@ -5,8 +5,8 @@ import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.ControlCall;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.DataHost;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.SimulatedDatasetHost;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -55,9 +55,12 @@ final class DatasetCopyBenchmark {
       System.err.println("bench: data, round " + i + " of " + roundCount);
       for (CopyMethod method : CopyMethod.values()) {
         Path round = Files.createDirectory(directory.resolve("data"));
-        try (DataHost one = DataHost.createWithBtrfs(round.resolve("1"), DISK_BYTES);
-            DataHost two = DataHost.createWithBtrfs(round.resolve("2"), DISK_BYTES);
-            DataHost three = DataHost.createWithBtrfs(round.resolve("3"), DISK_BYTES);
+        try (SimulatedDatasetHost one =
+                SimulatedDatasetHost.createWithBtrfs(round.resolve("1"), DISK_BYTES);
+            SimulatedDatasetHost two =
+                SimulatedDatasetHost.createWithBtrfs(round.resolve("2"), DISK_BYTES);
+            SimulatedDatasetHost three =
+                SimulatedDatasetHost.createWithBtrfs(round.resolve("3"), DISK_BYTES);
             DaemonCluster cluster = createCluster(round, List.of(one, two, three), method)) {
           measureCopyTimeAndLatency(cluster, List.of(one, two, three), method);
         }
@@ -69,7 +72,7 @@ final class DatasetCopyBenchmark {
   }
 
   private static DaemonCluster createCluster(
-      Path roundDirectory, List<DataHost> disks, CopyMethod method) {
+      Path roundDirectory, List<SimulatedDatasetHost> disks, CopyMethod method) {
     // Use a long election timeout, because all Raft logs and dataset replicas share one disk, so an
     // fsync can stall. A stall should appear as latency, and should not cause an election.
     ClusterSpec spec =
@@ -82,7 +85,7 @@ final class DatasetCopyBenchmark {
     }
     List<Host> hosts = new ArrayList<>();
     for (Host host : Host.createLoopbackHosts(disks.size())) {
-      DataHost disk = disks.get(hosts.size());
+      SimulatedDatasetHost disk = disks.get(hosts.size());
       spec.addMemberConfigLine(
           MEMBERS.get(hosts.size()),
           "data.sets.%s { btrfs = \"%2$s/live\", copies = \"%2$s/copies\" }"
@@ -93,7 +96,8 @@ final class DatasetCopyBenchmark {
   }
 
   private void measureCopyTimeAndLatency(
-      DaemonCluster cluster, List<DataHost> disks, CopyMethod method) throws IOException {
+      DaemonCluster cluster, List<SimulatedDatasetHost> disks, CopyMethod method)
+      throws IOException {
     runShell(
         disks.get(0),
         "btrfs subvolume create live; head -c 1GB /dev/urandom | split -b 1MB - live/; sync -f .");
@@ -126,9 +130,12 @@ final class DatasetCopyBenchmark {
   }
 
   private static void copyDatasetToFollowers(
-      List<DaemonMember> members, DaemonMember leader, List<DataHost> disks, CopyMethod method) {
+      List<DaemonMember> members,
+      DaemonMember leader,
+      List<SimulatedDatasetHost> disks,
+      CopyMethod method) {
     int leaderIndex = members.indexOf(leader);
-    DataHost from = disks.get(leaderIndex);
+    SimulatedDatasetHost from = disks.get(leaderIndex);
     if (method == CopyMethod.PIPE) {
       runShell(from, "btrfs subvolume snapshot -r live sent");
     } else {
@@ -145,7 +152,10 @@ final class DatasetCopyBenchmark {
   }
 
   private static void copyDatasetToFollower(
-      DataHost leaderDisk, DaemonMember follower, DataHost followerDisk, CopyMethod method) {
+      SimulatedDatasetHost leaderDisk,
+      DaemonMember follower,
+      SimulatedDatasetHost followerDisk,
+      CopyMethod method) {
     if (method == CopyMethod.PIPE) {
       runShell(
           followerDisk,
@@ -161,7 +171,7 @@ final class DatasetCopyBenchmark {
     return CompletableFuture.runAsync(work, task -> new Thread(task, "bench-copy").start());
   }
 
-  private static void runShell(DataHost host, String shellCommand) {
+  private static void runShell(SimulatedDatasetHost host, String shellCommand) {
     host.run("sh", "-ec", "cd \"$0\"; " + shellCommand, host.mountPoint().toString())
         .assertSuccess();
   }

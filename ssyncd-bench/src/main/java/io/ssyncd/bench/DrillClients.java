@@ -46,7 +46,7 @@ final class DrillClients {
     private String fetchNameOfRespondingBackend(String balancer) throws IOException {
       byte[] bytes = key.getBytes(StandardCharsets.ISO_8859_1);
       InetSocketAddress at = new InetSocketAddress(balancer, listenerPort());
-      String response = PoundTraffic.fetchResponse(at, service, service.path(), bytes);
+      String response = PoundTraffic.sendRequestAndReadResponse(at, service, service.path(), bytes);
       boolean served = response.startsWith("HTTP/1.0 200") || response.startsWith("HTTP/1.1 200");
       return served
           ? response.substring(response.indexOf("\r\n\r\n") + 4).strip()
@@ -84,10 +84,10 @@ final class DrillClients {
   /**
    * Returns how many sessions a Pound farm holds after every client has sent a request.
    *
-   * @param change the test case, which defines the farm and an edit of its configuration
+   * @param testCase the test case, which defines the farm and an edit of its configuration
    */
-  static int expectedSessionCount(FarmChange change) {
-    return CLIENTS_PER_SERVICE * change.before().listeners().get(0).services().size();
+  static int expectedSessionCount(FarmChange testCase) {
+    return CLIENTS_PER_SERVICE * testCase.before().listeners().get(0).services().size();
   }
 
   /**
@@ -117,16 +117,16 @@ final class DrillClients {
    * different backend although their previous backend still exists.
    *
    * @param balancerAddress the address of the balancer that receives the requests
-   * @param farmsToTest the test cases; each is a Pound farm together with an edit of its
+   * @param testCases the test cases; each is a Pound farm together with an edit of its
    *     configuration
    */
   List<ReassignedClient> sendRequestsAndFindReassignedClients(
-      String balancerAddress, List<FarmChange> farmsToTest) throws InterruptedException {
+      String balancerAddress, List<FarmChange> testCases) throws InterruptedException {
     ExecutorService threads = Executors.newFixedThreadPool(CONCURRENT_REQUESTS);
     try {
       Map<Client, Future<String>> responses = new LinkedHashMap<>();
       for (Client client : reached.keySet()) {
-        if (farmsToTest.contains(client.change())) {
+        if (testCases.contains(client.change())) {
           responses.put(
               client, threads.submit(() -> client.fetchNameOfRespondingBackend(balancerAddress)));
         }

@@ -37,7 +37,7 @@ final class DrillPound implements AutoCloseable {
     return member;
   }
 
-  FarmChange testedFarmChange() {
+  FarmChange testCase() {
     return change;
   }
 

@@ -36,7 +36,7 @@ final class FailoverBenchmark {
   /** Runs the benchmark for each number of sessions. Returns true if no client changed backends. */
   boolean run(int[] sessionCounts, int rounds, ObjectNode out)
       throws IOException, InterruptedException {
-    out.put("pound", ServingPound.usesRealPound() ? "real" : "stand-in");
+    out.put("pound", HttpServingPound.usesRealPound() ? "real" : "stand-in");
     long totalMoved = 0;
     for (int size : sessionCounts) {
       BenchmarkResults results = new BenchmarkResults();
@@ -56,13 +56,13 @@ final class FailoverBenchmark {
 
   private static long measureOneFailover(Path directory, int sessions, BenchmarkResults results)
       throws IOException, InterruptedException {
-    try (FailoverCluster balancers = new FailoverCluster(directory, sessions)) {
+    try (FailoverBenchmarkCluster balancers = new FailoverBenchmarkCluster(directory, sessions)) {
       DaemonMember serving = balancers.startAndAwaitFailoverReadiness();
       try (FailoverClients clients = balancers.startClients(CLIENT_TIMEOUT)) {
         awaitEnoughSuccessfulResponses(clients, Instant.now());
         Instant crashTime = Instant.now();
         balancers.crash(serving);
-        JsonNode change = balancers.awaitFailover();
+        JsonNode change = balancers.awaitFailoverReport();
         awaitEnoughSuccessfulResponses(clients, Instant.now());
         List<FailoverClients.Response> responses = clients.responses();
         Instant last = recordLongestOutage(responses, crashTime, results);

@@ -83,14 +83,15 @@ final class FailoverClients implements AutoCloseable {
 
   private void sendRequest(int client) {
     try {
-      byte[] cookie = FailoverCluster.sessionCookie(client).getBytes(StandardCharsets.US_ASCII);
+      byte[] cookie =
+          FailoverBenchmarkCluster.sessionCookie(client).getBytes(StandardCharsets.US_ASCII);
       String response =
-          PoundTraffic.fetchResponse(
-              at, service, service.urlPrefixInListener(0), cookie, timeoutMs);
+          PoundTraffic.sendRequestAndReadResponse(
+              at, service, service.urlPrefixAsListenerService(0), cookie, timeoutMs);
       String status = response.lines().findFirst().orElse("nothing");
       if (status.contains(" 200 ")) {
         String expectedBackend =
-            FarmChange.backendName(FailoverCluster.assignedBackend(service, client));
+            FarmChange.backendName(FailoverBenchmarkCluster.assignedBackend(service, client));
         receivedResponses.add(
             new Response(Instant.now(), response.endsWith("\r\n\r\n" + expectedBackend)));
       } else {

@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -89,7 +89,7 @@ final class FileSetInitialSyncBenchmark {
    * Runs {@code ssyncdctl files write}, which blocks until the new version is accepted or rejected.
    */
   private static ExternalCommand.Result publishFileSet(DaemonMember member) {
-    String tool = Distribution.currentBuild().ssyncdctlPath().toString();
+    String tool = UnpackedDistribution.currentBuild().ssyncdctlPath().toString();
     String socket = member.controlSocket().toString();
     return ExternalCommand.run(
         Path.of("."), List.of(tool, "--socket", socket, "files", "write", SET), TIMEOUT);

@@ -106,8 +106,7 @@ final class HaproxyPeers implements AutoCloseable {
    * them.
    */
   private void awaitPeers() throws IOException, InterruptedException {
-    sendRequestsOfOneConnection(
-        SessionKeyGenerator.withPrefixPaddedToFixedLength("first"), 1, 1, 0, 1);
+    sendOneConnectionsShareOfRequests(SessionKeyGenerator.withPaddedPrefix("first"), 1, 1, 0, 1);
     awaitEntryCount(1);
   }
 
@@ -128,7 +127,8 @@ final class HaproxyPeers implements AutoCloseable {
           new Thread(
               () -> {
                 try {
-                  sendRequestsOfOneConnection(keys, entries, keysPerRequest, sender, CONNECTIONS);
+                  sendOneConnectionsShareOfRequests(
+                      keys, entries, keysPerRequest, sender, CONNECTIONS);
                   done.complete(null);
                 } catch (IOException | InterruptedException e) {
                   done.completeExceptionally(e);
@@ -147,7 +147,7 @@ final class HaproxyPeers implements AutoCloseable {
    * Sends one connection's share of the requests. The requests are divided among {@code
    * connectionCount} connections.
    */
-  private void sendRequestsOfOneConnection(
+  private void sendOneConnectionsShareOfRequests(
       SessionKeyGenerator keys,
       int totalEntryCount,
       int keysPerRequest,

@@ -7,9 +7,9 @@ import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.ControlCall;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.DataHost;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.SimulatedDatasetHost;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,14 +35,14 @@ final class LargeDatasetBenchmark {
   private static final double TICKS_PER_SECOND = 100;
 
   private final DaemonCluster cluster;
-  private final List<DataHost> disks;
+  private final List<SimulatedDatasetHost> disks;
   private final BenchmarkResults rounds;
 
   /** CPU seconds of all daemons, and of their child processes that have ended. */
   private record CpuTime(double daemonSeconds, double exitedChildrenSeconds) {}
 
   private LargeDatasetBenchmark(
-      DaemonCluster cluster, List<DataHost> disks, BenchmarkResults rounds) {
+      DaemonCluster cluster, List<SimulatedDatasetHost> disks, BenchmarkResults rounds) {
     this.cluster = cluster;
     this.disks = disks;
     this.rounds = rounds;
@@ -62,9 +62,12 @@ final class LargeDatasetBenchmark {
     for (int i = 1; i <= roundCount; i++) {
       System.err.println("bench: large dataset, round " + i + " of " + roundCount);
       Path round = Files.createDirectory(directory.resolve("large"));
-      try (DataHost one = DataHost.createWithBtrfs(round.resolve("1"), diskBytes);
-          DataHost two = DataHost.createWithBtrfs(round.resolve("2"), diskBytes);
-          DataHost three = DataHost.createWithBtrfs(round.resolve("3"), diskBytes);
+      try (SimulatedDatasetHost one =
+              SimulatedDatasetHost.createWithBtrfs(round.resolve("1"), diskBytes);
+          SimulatedDatasetHost two =
+              SimulatedDatasetHost.createWithBtrfs(round.resolve("2"), diskBytes);
+          SimulatedDatasetHost three =
+              SimulatedDatasetHost.createWithBtrfs(round.resolve("3"), diskBytes);
           DaemonCluster cluster = createCluster(round, List.of(one, two, three))) {
         new LargeDatasetBenchmark(cluster, List.of(one, two, three), rounds)
             .measureAllPhases(directories);
@@ -76,12 +79,13 @@ final class LargeDatasetBenchmark {
     rounds.writeMediansAndRounds(out);
   }
 
-  private static DaemonCluster createCluster(Path roundDirectory, List<DataHost> disks) {
+  private static DaemonCluster createCluster(
+      Path roundDirectory, List<SimulatedDatasetHost> disks) {
     ClusterSpec spec =
         SystemBench.baseClusterSpec(roundDirectory).useProductionElectionTimeout().enableTls();
     List<Host> hosts = new ArrayList<>();
     for (Host host : Host.createLoopbackHosts(disks.size())) {
-      DataHost disk = disks.get(hosts.size());
+      SimulatedDatasetHost disk = disks.get(hosts.size());
       // Mount with noatime, because each checksum verification would otherwise change the access
       // time of every file.
       runShell(disk, "mount -o remount,noatime \"$PWD\"");
@@ -249,7 +253,7 @@ final class LargeDatasetBenchmark {
     rounds.add(name, LatencyBenchmark.secondsSince(start));
   }
 
-  private DataHost datasetDiskOf(DaemonMember member) {
+  private SimulatedDatasetHost datasetDiskOf(DaemonMember member) {
     return disks.get(cluster.members().indexOf(member));
   }
 
@@ -276,7 +280,7 @@ final class LargeDatasetBenchmark {
     }
   }
 
-  private static String runShell(DataHost host, String script) {
+  private static String runShell(SimulatedDatasetHost host, String script) {
     List<String> command = new ArrayList<>(host.commandPrefix());
     command.addAll(List.of("sh", "-ec", "cd \"$0\"; " + script, host.mountPoint().toString()));
     return ExternalCommand.run(Path.of("."), command, TIMEOUT).assertSuccess().stdout();

@@ -128,7 +128,7 @@ public final class PoundDrill {
     for (NetworkNamespace namespace : network.namespaces()) {
       Path tmp = Files.createDirectory(directory.resolve("tmp" + (hosts.size() + 1)));
       String address = network.hosts().get(hosts.size()).address();
-      hosts.add(new Host(address, namespace.mountPrivateTmp(tmp)));
+      hosts.add(new Host(address, namespace.mountTmpAndReturnCommandPrefix(tmp)));
     }
     return hosts;
   }
@@ -137,7 +137,7 @@ public final class PoundDrill {
     cluster.start();
     for (DaemonMember member : balancers()) {
       for (DrillPound pound : poundsRunningOn(member)) {
-        pound.writeConfigFile(pound.testedFarmChange().before());
+        pound.writeConfigFile(pound.testCase().before());
       }
       restartPounds(member, changes);
     }
@@ -193,8 +193,8 @@ public final class PoundDrill {
   private void applyConfigChanges(DaemonMember leader) throws IOException {
     for (DaemonMember member : balancers()) {
       for (DrillPound pound : poundsRunningOn(member)) {
-        if (pound.testedFarmChange().poundsToRestart() != FarmChange.PoundsToRestart.UNTOUCHED) {
-          pound.writeConfigFile(pound.testedFarmChange().after());
+        if (pound.testCase().poundsToRestart() != FarmChange.PoundsToRestart.UNTOUCHED) {
+          pound.writeConfigFile(pound.testCase().after());
         }
       }
       restartPounds(
@@ -209,11 +209,10 @@ public final class PoundDrill {
     }
   }
 
-  private void restartPounds(DaemonMember member, List<FarmChange> farmsToRestart)
-      throws IOException {
+  private void restartPounds(DaemonMember member, List<FarmChange> testCases) throws IOException {
     List<DrillPound> some =
         poundsRunningOn(member).stream()
-            .filter(pound -> farmsToRestart.contains(pound.testedFarmChange()))
+            .filter(pound -> testCases.contains(pound.testCase()))
             .toList();
     for (DrillPound pound : some) {
       pound.restart();
@@ -230,12 +229,12 @@ public final class PoundDrill {
   }
 
   private void sendRequestsAndRecordBackendChanges(
-      String stepName, DaemonMember leader, List<FarmChange> farmsToTest)
+      String stepName, DaemonMember leader, List<FarmChange> testCases)
       throws InterruptedException {
     report.addStep(
         stepName,
-        farmsToTest,
-        clients.sendRequestsAndFindReassignedClients(leader.host().address(), farmsToTest));
+        testCases,
+        clients.sendRequestsAndFindReassignedClients(leader.host().address(), testCases));
     awaitSessionsReplicated();
   }
 

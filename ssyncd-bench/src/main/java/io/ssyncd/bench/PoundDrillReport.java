@@ -47,12 +47,12 @@ final class PoundDrillReport {
    * Adds one test step, such as a Pound restart or a failover, to the report.
    *
    * @param stepName the name of the step
-   * @param testedFarms the farms whose clients sent requests after the step
+   * @param testCases the farms whose clients sent requests after the step
    * @param reassignedClients the clients that reached a different backend than before
    */
   void addStep(
-      String stepName, List<FarmChange> testedFarms, List<ReassignedClient> reassignedClients) {
-    steps.add(new Step(stepName, testedFarms, reassignedClients));
+      String stepName, List<FarmChange> testCases, List<ReassignedClient> reassignedClients) {
+    steps.add(new Step(stepName, testCases, reassignedClients));
   }
 
   /** Prints the report. Returns true if no client wrongly changed backends. */

@@ -60,7 +60,7 @@ final class ReplicationLatencyProbe {
   Latencies measure(
       String keyPrefix, int sessionsPerSecond, int seconds, BooleanSupplier shouldStop)
       throws IOException {
-    SessionKeyGenerator keys = SessionKeyGenerator.withPrefixPaddedToFixedLength(keyPrefix);
+    SessionKeyGenerator keys = SessionKeyGenerator.withPaddedPrefix(keyPrefix);
     String prefix = keys.prefix();
     int events = sessionsPerSecond * seconds;
     List<AtomicLongArray> arrivals = new ArrayList<>();
@@ -79,7 +79,7 @@ final class ReplicationLatencyProbe {
     }
     long[] due = new long[events];
     long[] toPound = new long[events];
-    int sent = createSessionsAndRecordTimes(keys, sessionsPerSecond, due, toPound, shouldStop);
+    int sent = createSessionsAtFixedRate(keys, sessionsPerSecond, due, toPound, shouldStop);
     cluster.awaitThat(
         "the last event everywhere",
         () -> arrivals.stream().allMatch(arrived -> arrived.get(sent - 1) != 0));
@@ -93,7 +93,7 @@ final class ReplicationLatencyProbe {
    * Creates sessions in the leader's Pound at the given rate. Returns the number created, which is
    * at least one.
    */
-  private int createSessionsAndRecordTimes(
+  private int createSessionsAtFixedRate(
       SessionKeyGenerator keys,
       int sessionsPerSecond,
       long[] scheduledNanos,

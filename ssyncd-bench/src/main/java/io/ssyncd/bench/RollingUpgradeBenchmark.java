@@ -2,7 +2,7 @@ package io.ssyncd.bench;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -19,18 +19,18 @@ final class RollingUpgradeBenchmark {
   private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(10);
 
   private final Path directory;
-  private final Distribution from;
+  private final UnpackedDistribution from;
 
-  RollingUpgradeBenchmark(Path directory, Distribution from) {
+  RollingUpgradeBenchmark(Path directory, UnpackedDistribution from) {
     this.directory = directory;
     this.from = from;
   }
 
   /** Runs the upgrade. Returns true if no request failed and no client changed backends. */
   boolean run(int sessions, ObjectNode out) throws IOException, InterruptedException {
-    Distribution to = Distribution.currentBuild();
-    try (FailoverCluster balancers =
-        new FailoverCluster(directory, sessions).useSsyncdVersion(from)) {
+    UnpackedDistribution to = UnpackedDistribution.currentBuild();
+    try (FailoverBenchmarkCluster balancers =
+        new FailoverBenchmarkCluster(directory, sessions).useSsyncdVersion(from)) {
       DaemonMember serving = balancers.startAndAwaitFailoverReadiness();
       List<DaemonMember> standbys = balancers.standbys();
       try (FailoverClients clients = balancers.startClients(CLIENT_TIMEOUT)) {
@@ -45,7 +45,7 @@ final class RollingUpgradeBenchmark {
             clients.responses().stream()
                 .filter(response -> !response.fromExpectedBackend())
                 .count();
-        out.put("pound", ServingPound.usesRealPound() ? "real" : "stand-in");
+        out.put("pound", HttpServingPound.usesRealPound() ? "real" : "stand-in");
         out.put("sessions", sessions);
         out.put("seconds", Duration.between(began, Instant.now()).toSeconds());
         out.put("answered", clients.responses().size());

@@ -17,7 +17,7 @@ record SessionKeyGenerator(String prefix) {
    * Returns a generator whose keys consist of {@code unpaddedPrefix}, padding dashes and a number.
    * Use a different prefix to get different keys.
    */
-  static SessionKeyGenerator withPrefixPaddedToFixedLength(String unpaddedPrefix) {
+  static SessionKeyGenerator withPaddedPrefix(String unpaddedPrefix) {
     return new SessionKeyGenerator(
         unpaddedPrefix + "-".repeat(LENGTH - 6 - unpaddedPrefix.length()));
   }

@@ -36,7 +36,7 @@ final class SessionScalingBenchmark {
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
   private final int[] sizes =
-      SystemBench.configuredBenchmarkSizes("10000,100000,500000,1000000,2000000");
+      SystemBench.configuredSessionOrFileCounts("10000,100000,500000,1000000,2000000");
 
   private final Path directory;
 
@@ -128,8 +128,8 @@ final class SessionScalingBenchmark {
       DaemonCluster cluster, DaemonMember leader, int sessionCount, ObjectNode out)
       throws IOException {
     long before = countCompletedPurges(leader);
-    try (ReplicationGapMonitor gapMonitor =
-        new ReplicationGapMonitor(cluster, leader, "during" + sessionCount)) {
+    try (ReplicationPauseMonitor gapMonitor =
+        new ReplicationPauseMonitor(cluster, leader, "during" + sessionCount)) {
       CompletableFuture<Void> purge = CompletableFuture.runAsync(() -> triggerRaftSnapshot(leader));
       cluster.awaitThat("the purge is committed", () -> countCompletedPurges(leader) > before);
       gapMonitor.reset();

@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.log.Durability;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -87,22 +87,22 @@ public final class SystemBench {
             passed =
                 new FailoverBenchmark(directory)
                     .run(
-                        configuredBenchmarkSizes("50000"),
+                        configuredSessionOrFileCounts("50000"),
                         configuredRoundCount(3),
                         addResultSection("failover"));
         case "upgrade" -> {
-          Distribution from =
-              Distribution.fromDirectory(Path.of(System.getProperty("ssyncd.bench.from")));
+          UnpackedDistribution from =
+              UnpackedDistribution.fromDirectory(Path.of(System.getProperty("ssyncd.bench.from")));
           passed =
               new RollingUpgradeBenchmark(directory, from)
-                  .run(configuredBenchmarkSizes("10000")[0], addResultSection("upgrade"));
+                  .run(configuredSessionOrFileCounts("10000")[0], addResultSection("upgrade"));
         }
         case "parser" -> ParserBenchmarkRunner.run(addResultSection("parser"));
         case "recent-sink" -> XtRecentWriteBenchmark.run(addResultSection("recentSink"));
         case "new-clients" ->
-            RecentDetectionBenchmark.run(directory, addResultSection("newClients"));
+            XtRecentDetectionLatencyBenchmark.run(directory, addResultSection("newClients"));
         case "maps" -> NftMapBenchmark.run(directory, addResultSection("maps"));
-        case "poll" -> RecentPollingCpuBenchmark.run(directory, addResultSection("poll"));
+        case "poll" -> XtRecentPollingCpuBenchmark.run(directory, addResultSection("poll"));
         default -> throw new IllegalArgumentException("no measurement " + measurement);
       }
     }
@@ -111,7 +111,7 @@ public final class SystemBench {
   private void runLargeDatasetBenchmark() throws IOException {
     LargeDatasetBenchmark.run(
         directory,
-        configuredBenchmarkSizes("100000")[0],
+        configuredSessionOrFileCounts("100000")[0],
         configuredRoundCount(1),
         addResultSection("dataLarge"));
   }
@@ -128,7 +128,7 @@ public final class SystemBench {
    * Returns the sizes to benchmark, from the property {@code ssyncd.bench.sizes}. A size is a
    * number of sessions, or of files in a dataset.
    */
-  static int[] configuredBenchmarkSizes(String defaultValue) {
+  static int[] configuredSessionOrFileCounts(String defaultValue) {
     return Arrays.stream(System.getProperty("ssyncd.bench.sizes", defaultValue).split(",", -1))
         .mapToInt(Integer::parseInt)
         .toArray();

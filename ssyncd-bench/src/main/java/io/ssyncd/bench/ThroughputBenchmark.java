@@ -110,7 +110,7 @@ final class ThroughputBenchmark {
       long emptyLeader = LiveHeap.measureBytes(leader);
       double unused = measureSessionRate(cluster, leader, "warm", SESSIONS);
       long pound = leader.pound(SystemBench.FARM).process().pid();
-      measureAndRecordRate(
+      measureRateAndLoadGeneratorCpu(
           "sessions", pound, () -> measureSessionRate(cluster, leader, "client", SESSIONS));
       // Measure the heap last, because a full garbage collection may make the leader lose
       // leadership.
@@ -139,8 +139,7 @@ final class ThroughputBenchmark {
     long start = System.nanoTime();
     leader
         .pound(SystemBench.FARM)
-        .generateTraffic(
-            SessionKeyGenerator.withPrefixPaddedToFixedLength(keyPrefix).prefix(), sessions);
+        .simulateClientRequests(SessionKeyGenerator.withPaddedPrefix(keyPrefix).prefix(), sessions);
     cluster.awaitSessionCount(SystemBench.FARM, expectedSessions);
     return sessions * 1e9 / (System.nanoTime() - start);
   }
@@ -153,40 +152,36 @@ final class ThroughputBenchmark {
   private void measureHaproxy(Path directory) throws IOException, InterruptedException {
     try (HaproxyPeers peers = new HaproxyPeers(directory)) {
       peers.measureInsertRate(
-          SessionKeyGenerator.withPrefixPaddedToFixedLength("warm"),
+          SessionKeyGenerator.withPaddedPrefix("warm"),
           SESSIONS,
           HaproxyPeers.MAX_KEYS_PER_REQUEST);
-      measureAndRecordRate(
+      measureRateAndLoadGeneratorCpu(
           "haproxy",
           OWN_PID,
           () ->
               peers.measureInsertRate(
-                  SessionKeyGenerator.withPrefixPaddedToFixedLength("client"),
+                  SessionKeyGenerator.withPaddedPrefix("client"),
                   SESSIONS,
                   HaproxyPeers.MAX_KEYS_PER_REQUEST));
       int fewer = SESSIONS / HaproxyPeers.MAX_KEYS_PER_REQUEST;
-      measureAndRecordRate(
+      measureRateAndLoadGeneratorCpu(
           "haproxyOneARequest",
           OWN_PID,
-          () ->
-              peers.measureInsertRate(
-                  SessionKeyGenerator.withPrefixPaddedToFixedLength("one"), fewer, 1));
+          () -> peers.measureInsertRate(SessionKeyGenerator.withPaddedPrefix("one"), fewer, 1));
     }
   }
 
   private void measureEtcd(Path directory) throws IOException, InterruptedException {
     try (EtcdCluster members = new EtcdCluster(directory)) {
       members.measurePutRate(
-          SessionKeyGenerator.withPrefixPaddedToFixedLength("warm"), PUTS / 4, ETCD_CLIENTS[0]);
+          SessionKeyGenerator.withPaddedPrefix("warm"), PUTS / 4, ETCD_CLIENTS[0]);
       for (int clients : ETCD_CLIENTS) {
-        measureAndRecordRate(
+        measureRateAndLoadGeneratorCpu(
             "etcd" + clients,
             OWN_PID,
             () ->
                 members.measurePutRate(
-                    SessionKeyGenerator.withPrefixPaddedToFixedLength("by" + clients),
-                    PUTS,
-                    clients));
+                    SessionKeyGenerator.withPaddedPrefix("by" + clients), PUTS, clients));
       }
     }
   }
@@ -195,7 +190,8 @@ final class ThroughputBenchmark {
    * Runs the measurement, and records its rate and the number of CPU cores that the load generator
    * used.
    */
-  private void measureAndRecordRate(String name, long loadGeneratorPid, RateMeasurement measurement)
+  private void measureRateAndLoadGeneratorCpu(
+      String name, long loadGeneratorPid, RateMeasurement measurement)
       throws IOException, InterruptedException {
     long before = cpuNanos(loadGeneratorPid);
     long start = System.nanoTime();

@@ -12,7 +12,7 @@ import io.ssyncd.session.RecentKey;
 import io.ssyncd.sink.recent.RecentEndpoint;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentConfig;
-import io.ssyncd.testkit.TableIntake;
+import io.ssyncd.testkit.InMemoryIntake;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
@@ -51,7 +51,7 @@ public final class XtRecentWriteBenchmark {
   private final RecentEndpoint endpoint;
   private final List<String> names;
   private final int rows;
-  private TableIntake cluster = new TableIntake();
+  private InMemoryIntake cluster = new InMemoryIntake();
 
   private XtRecentWriteBenchmark(Path directory, List<String> names, int rows) {
     RecentConfig config = RecentConfig.defaults().withProcDir(directory).withTables(names);
@@ -62,11 +62,11 @@ public final class XtRecentWriteBenchmark {
 
   /** Measures writes to 100 real xt_recent tables in a private network namespace. */
   static void run(ObjectNode out) throws IOException, InterruptedException {
-    try (RecentTablesFixture tables = RecentTablesFixture.create(TABLES)) {
+    try (XtRecentTablesFixture tables = XtRecentTablesFixture.create(TABLES)) {
       XtRecentWriteBenchmark rates =
           new XtRecentWriteBenchmark(
-              tables.directory(), tables.tableNames(), RecentTablesFixture.ROWS_PER_TABLE);
-      out.put("tables", TABLES).put("rowsEach", RecentTablesFixture.ROWS_PER_TABLE);
+              tables.directory(), tables.tableNames(), XtRecentTablesFixture.ROWS_PER_TABLE);
+      out.put("tables", TABLES).put("rowsEach", XtRecentTablesFixture.ROWS_PER_TABLE);
       for (int i = 0; i < WARM_UP_ROUNDS; i++) {
         tables.clear();
         WriteThroughput unused = rates.measureWrite();
@@ -130,7 +130,7 @@ public final class XtRecentWriteBenchmark {
     // previous round. Timestamps are rounded to kernel ticks and compared with a tolerance, so a
     // small increase would not count as newer.
     TimeUnit.MILLISECONDS.sleep(25);
-    cluster = new TableIntake();
+    cluster = new InMemoryIntake();
     long now = System.currentTimeMillis();
     for (String name : names) {
       List<Mutation> seen = new ArrayList<>();
@@ -139,7 +139,7 @@ public final class XtRecentWriteBenchmark {
         seen.add(
             new Mutation.Put(new RecentEntry(new RecentKey(name, Bytes.of(address)), 64, now)));
       }
-      seen.forEach(cluster::apply);
+      seen.forEach(cluster::applyAsIfCommittedByAnotherMember);
     }
     WriteOrder order = WriteOrder.ofStandbySync(cluster.table(), Set.of(), WriteOrder.Fence.NONE);
     long start = System.nanoTime();

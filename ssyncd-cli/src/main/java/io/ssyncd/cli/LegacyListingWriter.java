@@ -1,7 +1,7 @@
 package io.ssyncd.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.cli.response.CountItem;
+import io.ssyncd.cli.response.RecordCountItem;
 import io.ssyncd.cli.response.RecordView;
 import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;
@@ -83,7 +83,7 @@ public final class LegacyListingWriter {
   /** Writes one item of {@code show}, in the format of its record kind. */
   public void writeRecord(JsonNode json) {
     RecordView item = new RecordView(json);
-    if (item.hasFormattedValue()) {
+    if (item.hasValueAsDisplayText()) {
       writeGenericRecord(item);
     } else if (item.hasPacketTimestamps()) {
       writeRecentEntry(json);
@@ -99,7 +99,7 @@ public final class LegacyListingWriter {
   private void writeGenericRecord(RecordView item) {
     writeTableHeaderIfNew(item);
     String recordKey = item.hasKey() ? formatKey(item) : item.address();
-    String text = item.formattedValue();
+    String text = item.valueAsDisplayText();
     String to = text.startsWith("->") ? " " : ": ";
     writeLatin1(" " + recordKey + to + TerminalEscaper.escapeBytes(text) + "\n");
   }
@@ -126,13 +126,13 @@ public final class LegacyListingWriter {
 
   /** Writes the record count of one farm, table or map. */
   public void writeCount(JsonNode json) {
-    CountItem item = new CountItem(json);
+    RecordCountItem item = new RecordCountItem(json);
     String name = TerminalEscaper.escape(item.farmOrTableName());
     if (item.hasCountsPerService()) {
       writeUtf8("farm:  " + name + "\n");
-      item.countsPerService().forEach(each -> writeUtf8(each.count() + "\n"));
+      item.countsPerService().forEach(each -> writeUtf8(each.recordCount() + "\n"));
     } else {
-      writeUtf8("# " + name + ": " + item.count() + "\n");
+      writeUtf8("# " + name + ": " + item.recordCount() + "\n");
     }
   }
 

@@ -22,7 +22,7 @@ public final class ReadinessSummary {
    * daemon of ssyncd 1.0.0 does not report this.
    */
   public static boolean statusIncludesReadiness(ClusterView status) {
-    return status.members().stream().anyMatch(MemberView::hasReadiness);
+    return status.members().stream().anyMatch(MemberView::hasReadinessReport);
   }
 
   /** Returns a member's readiness as a table cell. */
@@ -36,7 +36,7 @@ public final class ReadinessSummary {
     if (isInMaintenance(member)) {
       return "maintenance";
     }
-    return switch (member.readiness().state()) {
+    return switch (member.readinessReport().state()) {
       case "ready" -> "ready";
       case "catching-up" -> "catching up";
       case "" -> "unknown";
@@ -46,7 +46,7 @@ public final class ReadinessSummary {
 
   /** Returns whether the member reports that it is in maintenance mode. */
   public static boolean isInMaintenance(MemberView member) {
-    return member.readiness().components().stream()
+    return member.readinessReport().components().stream()
         .anyMatch(subject -> subject.componentName().equals(MemberReadiness.MAINTENANCE));
   }
 
@@ -54,9 +54,9 @@ public final class ReadinessSummary {
    * Returns the member's readiness problem with the worst impact on a failover, if any. Problems
    * without an impact, and limitations that the operator configured deliberately, are ignored.
    */
-  public static Optional<ComponentReadiness> worstProblem(MemberView member) {
+  public static Optional<ComponentReadiness> worstReadinessProblem(MemberView member) {
     ComponentReadiness worst = null;
-    for (ComponentReadiness subject : member.readiness().components()) {
+    for (ComponentReadiness subject : member.readinessReport().components()) {
       if (!subject.isCausedByConfiguration()
           && rankByFailoverImpact(subject) > (worst == null ? 0 : rankByFailoverImpact(worst))) {
         worst = subject;
@@ -95,8 +95,8 @@ public final class ReadinessSummary {
   public static List<String> expectedFailoverImpacts(ClusterView status) {
     List<String> lines = new ArrayList<>();
     for (MemberView member : status.members()) {
-      ReadinessView readiness = member.readiness();
-      boolean older = !readiness.hasMemberReportedItsReadiness();
+      ReadinessView readiness = member.readinessReport();
+      boolean older = !readiness.wasReportedByMember();
       for (ComponentReadiness subject : readiness.components()) {
         if (older || subject.isCausedByConfiguration()) {
           lines.add(
@@ -107,7 +107,7 @@ public final class ReadinessSummary {
                   + " ("
                   + subject.componentName()
                   + "): "
-                  + subject.reason()
+                  + subject.problemDescription()
                   + ".");
         }
       }

@@ -50,12 +50,12 @@ final class DaemonCdsTrainingRun {
    */
   public static void main(String[] args) throws Exception {
     System.exit(
-        new DaemonCdsTrainingRun(Path.of(args[0])).runClusterAndReturnWhetherLeaderElected()
+        new DaemonCdsTrainingRun(Path.of(args[0])).tryElectLeaderAndGenerateTraffic()
             ? ExitCode.OK
             : 1);
   }
 
-  private boolean runClusterAndReturnWhetherLeaderElected() throws Exception {
+  private boolean tryElectLeaderAndGenerateTraffic() throws Exception {
     Authority authority = Authority.create(directory, "ssyncd");
     List<Integer> ports = findFreePorts();
     for (String member : MEMBERS) {

@@ -6,12 +6,12 @@ import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.OptionalService;
 import io.ssyncd.daemon.control.socket.ControlSockets;
 import io.ssyncd.daemon.control.status.StatusPageData;
-import io.ssyncd.daemon.files.FileSetDaemonIntegration;
+import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
 import io.ssyncd.daemon.hooks.HookRunner;
-import io.ssyncd.daemon.legacy.LegacyCompatibility;
-import io.ssyncd.daemon.metrics.HooksCollector;
+import io.ssyncd.daemon.legacy.LegacySsyncdCompatibilityServices;
+import io.ssyncd.daemon.metrics.HookMetricsCollector;
 import io.ssyncd.daemon.metrics.MetricsServer;
-import io.ssyncd.daemon.metrics.StandbySyncCollector;
+import io.ssyncd.daemon.metrics.StandbySyncMetricsCollector;
 import io.ssyncd.daemon.page.StatusPage;
 import io.ssyncd.daemon.settings.ReloadableKeys;
 import io.ssyncd.daemon.settings.Settings;
@@ -94,9 +94,9 @@ final class DaemonRunner {
         FreeDiskSpaceWaiter disk = new FreeDiskSpaceWaiter(settings);
         boolean full;
         try {
-          full = runNodeAndReturnWhetherItRanOutOfDiskSpace(disk, systemd);
+          full = runMemberAndDetectDiskFullFailure(disk, systemd);
         } catch (LogRefusedException e) {
-          full = disk.isFreeSpaceBelowMinimum();
+          full = disk.isFreeSpaceBelowConfiguredMinimum();
           if (!full) {
             throw e;
           }
@@ -118,7 +118,7 @@ final class DaemonRunner {
    * Starts this cluster member and blocks until it stops. Returns true if it stopped with an error
    * while free disk space was low, which suggests that a full disk was the cause.
    */
-  private boolean runNodeAndReturnWhetherItRanOutOfDiskSpace(
+  private boolean runMemberAndDetectDiskFullFailure(
       FreeDiskSpaceWaiter disk, SystemdNotifier systemd)
       throws IOException, LogRefusedException, InterruptedException {
     Process markerProcess = null;
@@ -126,7 +126,8 @@ final class DaemonRunner {
     try (HookRunner hooks = startHooks();
         OptionalServices optionalServices = new OptionalServices(settings, hooks);
         SyncNode node = SyncNodeFactory.create(settings, optionalServices.clusterServices());
-        LegacyCompatibility legacy = new LegacyCompatibility(settings, node);
+        LegacySsyncdCompatibilityServices legacy =
+            new LegacySsyncdCompatibilityServices(settings, node);
         ControlSockets control = openControlSockets(node, legacy, optionalServices, reload)) {
       node.onChange(hooks);
       node.onChange(legacy);
@@ -137,9 +138,9 @@ final class DaemonRunner {
       systemd.setStatusSupplier(
           () -> SystemdNotifier.DaemonStatusReport.starting("Replaying the Raft log"));
       node.start();
-      for (OptionalService part : optionalServices.configuredServices()) {
+      for (OptionalService part : optionalServices.configuredOptionalServices()) {
         node.show(part);
-        if (part instanceof FileSetDaemonIntegration sets) {
+        if (part instanceof FileSetControlAndMonitoring sets) {
           registerFileSetReloadCallbacks(reload, sets);
         }
       }
@@ -151,7 +152,8 @@ final class DaemonRunner {
         ProcessName.renameCurrentProcess("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
         markerProcess =
-            ProcessName.startChildNamedSsyncdIfKernelIsOld(System.getProperty("os.version"), link);
+            ProcessName.startChildForKeepalivedToTrackOnOldKernel(
+                System.getProperty("os.version"), link);
       }
       reload
           .registerComponentForConfigKeys(
@@ -165,7 +167,7 @@ final class DaemonRunner {
               ReloadableKeys.reloadableReplicationKeysRegex(),
               (next, changed) ->
                   node.exchange(
-                      next.node(), next.kinds(), new ReopenAfterReloadPredicate(changed)));
+                      next.node(), next.kinds(), new ReconnectAfterConfigReloadPredicate(changed)));
       synchronized (this) {
         metrics = startMetricsServer(node, hooks, legacy, optionalServices);
       }
@@ -179,7 +181,7 @@ final class DaemonRunner {
       Object unused = CompletableFuture.anyOf(exitCode, halted).get();
       // Check the free disk space before the member is closed. Space may be freed during the
       // shutdown, which would hide that a full disk caused the stop.
-      boolean low = disk.isFreeSpaceBelowRestartThreshold();
+      boolean low = disk.isFreeSpaceTooLowToRestart();
       if (exitCode.isDone() || !low) {
         systemd.notifyStopping();
       }
@@ -209,10 +211,11 @@ final class DaemonRunner {
    * Registers a reload callback for each configured file set. Adding a file set or changing its
    * path needs a restart.
    */
-  private void registerFileSetReloadCallbacks(ReloadHandler reload, FileSetDaemonIntegration sets) {
+  private void registerFileSetReloadCallbacks(
+      ReloadHandler reload, FileSetControlAndMonitoring sets) {
     LogConfig log = settings.node().log();
     for (FileSet set : settings.files().orElse(List.of())) {
-      boolean replicatedHere = set.isHeldBy(log.member(), log.self().witness());
+      boolean replicatedHere = set.isReplicatedTo(log.member(), log.self().witness());
       reload.registerComponentForConfigKeys(
           ReloadableKeys.reloadableFileSetKeysRegex(set.name()),
           (next, changed) -> {
@@ -227,7 +230,7 @@ final class DaemonRunner {
 
   private ControlSockets openControlSockets(
       SyncNode node,
-      LegacyCompatibility legacy,
+      LegacySsyncdCompatibilityServices legacy,
       OptionalServices optionalServices,
       ReloadHandler reload)
       throws IOException {
@@ -239,7 +242,7 @@ final class DaemonRunner {
                 node,
                 this::requestStop,
                 optionalServices.statusSections(),
-                optionalServices.extraHandoverTime());
+                optionalServices.extraTimeForLeadershipTransfer());
     dispatcher.register(legacy.handlersByName());
     dispatcher.register(optionalServices.controlHandlers());
     dispatcher.register(Map.of("reload", reload));
@@ -256,7 +259,7 @@ final class DaemonRunner {
   private synchronized void restartMetricsServer(
       SyncNode node,
       HookRunner hooks,
-      LegacyCompatibility legacy,
+      LegacySsyncdCompatibilityServices legacy,
       OptionalServices optionalServices)
       throws IOException {
     closeMetrics();
@@ -278,7 +281,7 @@ final class DaemonRunner {
   private @Nullable MetricsServer startMetricsServer(
       SyncNode node,
       HookRunner hooks,
-      LegacyCompatibility legacy,
+      LegacySsyncdCompatibilityServices legacy,
       OptionalServices optionalServices) {
     if (settings.metrics().isEmpty()) {
       return null;
@@ -287,11 +290,11 @@ final class DaemonRunner {
       InetSocketAddress listen = settings.metrics().get();
       StatusPageData overview = new StatusPageData(node, optionalServices.statusSections());
       List<MultiCollector> collectors = new ArrayList<>();
-      collectors.add(new HooksCollector(hooks::runCountsByEventAndResult));
-      collectors.add(new StandbySyncCollector(node::followed));
+      collectors.add(new HookMetricsCollector(hooks::runCountsByEventAndResult));
+      collectors.add(new StandbySyncMetricsCollector(node::followed));
       collectors.add(legacy.createMetricsCollector());
       optionalServices
-          .configuredServices()
+          .configuredOptionalServices()
           .forEach(part -> collectors.add(part.metricsCollector()));
       MetricsServer server =
           new MetricsServer(

@@ -83,7 +83,7 @@ final class FilePermissionMonitor implements StatusPart {
   public List<Warning> warnings() {
     boolean due = System.nanoTime() - lastScanNanos >= RESCAN_INTERVAL.toNanos();
     if (due && scanRunning.compareAndSet(false, true)) {
-      Threads.startDaemon("ssyncd-files", this::rescan);
+      Threads.startDaemon("ssyncd-files", this::rescanPermissionsAndLogNewWarnings);
     }
     return latestWarnings;
   }
@@ -93,7 +93,7 @@ final class FilePermissionMonitor implements StatusPart {
     return List.of();
   }
 
-  private void rescan() {
+  private void rescanPermissionsAndLogNewWarnings() {
     List<Warning> before = latestWarnings;
     latestWarnings = findFilesWritableByOthers();
     latestWarnings.stream()

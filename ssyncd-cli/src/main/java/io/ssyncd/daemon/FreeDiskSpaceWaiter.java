@@ -41,7 +41,7 @@ final class FreeDiskSpaceWaiter {
   }
 
   /** Returns whether the free space is below the minimum that the member needs to start. */
-  boolean isFreeSpaceBelowMinimum() {
+  boolean isFreeSpaceBelowConfiguredMinimum() {
     return freeBytes() < space.minFreeBytes();
   }
 
@@ -53,7 +53,7 @@ final class FreeDiskSpaceWaiter {
    * the 25% margin, the check still detects a full disk if a little space has been freed since the
    * stop.
    */
-  boolean isFreeSpaceBelowRestartThreshold() {
+  boolean isFreeSpaceTooLowToRestart() {
     return freeBytes() < restartThresholdBytes;
   }
 
@@ -65,7 +65,7 @@ final class FreeDiskSpaceWaiter {
   /**
    * Updates the status message and returns whether the free space is still too low for a restart.
    */
-  private boolean updateStatusAndReturnWhetherSpaceIsLow() {
+  private boolean updateStatusAndCheckIfSpaceIsLow() {
     long bytes = freeBytes();
     statusMessage =
         String.format(
@@ -104,16 +104,16 @@ final class FreeDiskSpaceWaiter {
             () -> statusMessage,
             () -> stopRequest.complete(ExitCode.OK));
     try (ControlSockets socket = new ControlSockets(settings.control(), waiting)) {
-      boolean keepWaiting = updateStatusAndReturnWhetherSpaceIsLow();
+      boolean keepWaiting = updateStatusAndCheckIfSpaceIsLow();
       log.error("{}", statusMessage);
       socket.start();
-      while (keepWaiting && !awaitStopRequestForOnePollInterval(stopRequest)) {
-        keepWaiting = updateStatusAndReturnWhetherSpaceIsLow();
+      while (keepWaiting && !isStopRequestedWithinPollInterval(stopRequest)) {
+        keepWaiting = updateStatusAndCheckIfSpaceIsLow();
       }
     }
   }
 
-  private static boolean awaitStopRequestForOnePollInterval(CompletableFuture<Integer> stopRequest)
+  private static boolean isStopRequestedWithinPollInterval(CompletableFuture<Integer> stopRequest)
       throws InterruptedException {
     try {
       Integer unused = stopRequest.get(POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);

@@ -2,10 +2,10 @@ package io.ssyncd.daemon;
 
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.UsageErrorHandler;
-import io.ssyncd.daemon.check.SetupCheck;
+import io.ssyncd.daemon.check.SettingsHostCompatibilityCheck;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.data.DatasetServiceFactory;
-import io.ssyncd.daemon.pair.BackgroundLauncher;
+import io.ssyncd.daemon.pair.DetachedDaemonLauncher;
 import io.ssyncd.daemon.pair.PairOptions;
 import io.ssyncd.daemon.pair.PairStartup;
 import io.ssyncd.daemon.pair.PairStartupException;
@@ -192,12 +192,13 @@ public final class Main implements Callable<Integer> {
   }
 
   private int runInPairMode() throws InterruptedException {
-    if (background && !BackgroundLauncher.isBackgroundDaemonProcess()) {
-      return startInBackground(pair.controlSocketPath(), pair.isMaster());
+    if (background && !DetachedDaemonLauncher.isBackgroundDaemonProcess()) {
+      return startDaemonInBackground(pair.controlSocketPath(), pair.isMaster());
     }
     try {
       Optional<Settings> settings =
-          PairStartup.resolveSettings(pair, () -> ProcessName.renameCurrentProcess("ssyncd"));
+          PairStartup.buildSettingsAndJoinMasterIfNeeded(
+              pair, () -> ProcessName.renameCurrentProcess("ssyncd"));
       return settings.isPresent() ? runDaemon(settings.get(), null) : ExitCode.OK;
     } catch (PairStartupException e) {
       return reportStartFailure(e.exitCode(), String.valueOf(e.getMessage()));
@@ -224,8 +225,8 @@ public final class Main implements Callable<Integer> {
       printCheckResult(settings, file);
       return ExitCode.OK;
     }
-    return background && !BackgroundLauncher.isBackgroundDaemonProcess()
-        ? startInBackground(settings.control().socket(), /* awaitLeadership= */ false)
+    return background && !DetachedDaemonLauncher.isBackgroundDaemonProcess()
+        ? startDaemonInBackground(settings.control().socket(), /* awaitLeadership= */ false)
         : runDaemon(settings, file);
   }
 
@@ -237,7 +238,7 @@ public final class Main implements Callable<Integer> {
    * of a warning. Notes do not change the verdict, because scripts may match its text.
    */
   private static void printCheckResult(Settings settings, Path file) {
-    SetupCheck setup = new SetupCheck(settings);
+    SettingsHostCompatibilityCheck setup = new SettingsHostCompatibilityCheck(settings);
     boolean fine = true;
     for (Warning each :
         collectStartupWarnings(
@@ -251,9 +252,10 @@ public final class Main implements Callable<Integer> {
     System.out.println(TerminalEscaper.escape(setup.summary()));
   }
 
-  private int startInBackground(Path socket, boolean awaitLeadership) throws InterruptedException {
+  private int startDaemonInBackground(Path socket, boolean awaitLeadership)
+      throws InterruptedException {
     String[] args = spec.commandLine().getParseResult().originalArgs().toArray(String[]::new);
-    return new BackgroundLauncher(socket, logFile, awaitLeadership, System.err).start(args);
+    return new DetachedDaemonLauncher(socket, logFile, awaitLeadership, System.err).start(args);
   }
 
   private static List<Warning> collectStartupWarnings(
@@ -268,10 +270,11 @@ public final class Main implements Callable<Integer> {
     FilePermissionMonitor files = FilePermissionMonitor.forDaemon(settings, configFile);
     // Skip the host checks in pair mode (two members without a configuration file). In that mode,
     // the addresses come from the host's own interfaces and need no check.
-    List<Warning> setup = configFile == null ? List.of() : new SetupCheck(settings).warnings();
+    List<Warning> setup =
+        configFile == null ? List.of() : new SettingsHostCompatibilityCheck(settings).warnings();
     for (Warning warning : collectStartupWarnings(settings, files, setup)) {
       logger().warn("{}: {}", warning.code(), warning.text());
-      if (BackgroundLauncher.isBackgroundDaemonProcess()) {
+      if (DetachedDaemonLauncher.isBackgroundDaemonProcess()) {
         printError("ssyncd: warning: " + warning.text());
       }
     }
@@ -279,8 +282,8 @@ public final class Main implements Callable<Integer> {
       return DaemonRunner.create(settings, files).run();
     } catch (IOException | LogRefusedException | IllegalArgumentException e) {
       return reportStartFailure(
-          isTransientFailure(e)
-                  || isTransientFailure(e.getCause())
+          isTransientStartupFailure(e)
+                  || isTransientStartupFailure(e.getCause())
                   || DiskErrors.isCausedByDiskError(e)
               ? ExitCode.TRY_AGAIN
               : ExitCode.CONFIGURATION,
@@ -290,7 +293,7 @@ public final class Main implements Callable<Integer> {
 
   private static int reportStartFailure(int exitCode, String reason) {
     logger().error("{}", reason);
-    if (BackgroundLauncher.isBackgroundDaemonProcess()) {
+    if (DetachedDaemonLauncher.isBackgroundDaemonProcess()) {
       // This daemon was started in the background by "ssyncd -d". Also write the error to standard
       // error, so that the waiting parent process can show it to the operator.
       printError("ssyncd: " + reason);
@@ -315,7 +318,7 @@ public final class Main implements Callable<Integer> {
    *
    * <p>A missing file or denied access counts as permanent.
    */
-  private static boolean isTransientFailure(@Nullable Throwable cause) {
+  private static boolean isTransientStartupFailure(@Nullable Throwable cause) {
     return cause instanceof BindException
         || cause instanceof UnknownHostException
         || (cause != null && cause.getClass() == FileSystemException.class);

@@ -5,7 +5,7 @@ import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.OptionalService;
 import io.ssyncd.daemon.data.DatasetServiceFactory;
 import io.ssyncd.daemon.data.NoDatasetsHandler;
-import io.ssyncd.daemon.files.FileSetDaemonIntegration;
+import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
 import io.ssyncd.daemon.files.NoFileSetsHandler;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
@@ -27,9 +27,9 @@ final class OptionalServices implements AutoCloseable {
   private final List<OptionalService> parts = new ArrayList<>();
 
   OptionalServices(Settings settings, HookRunner hooks) {
-    services = new ArrayList<>(Services.createAll(settings));
+    services = new ArrayList<>(Services.createEnabledServices(settings));
     if (settings.files().isPresent()) {
-      parts.add(FileSetDaemonIntegration.fromServices(services));
+      parts.add(FileSetControlAndMonitoring.forFileSetServiceIn(services));
     }
     if (settings.data().isPresent()) {
       parts.add(DatasetServiceFactory.create(settings, hooks, services::add));
@@ -41,7 +41,7 @@ final class OptionalServices implements AutoCloseable {
     return List.copyOf(services);
   }
 
-  List<OptionalService> configuredServices() {
+  List<OptionalService> configuredOptionalServices() {
     return List.copyOf(parts);
   }
 
@@ -63,7 +63,7 @@ final class OptionalServices implements AutoCloseable {
     return overviews;
   }
 
-  Duration extraHandoverTime() {
+  Duration extraTimeForLeadershipTransfer() {
     return parts.stream()
         .map(OptionalService::extraTimeForLeadershipTransfer)
         .reduce(Duration.ZERO, Duration::plus);

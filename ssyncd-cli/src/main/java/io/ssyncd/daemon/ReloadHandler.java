@@ -94,7 +94,7 @@ public final class ReloadHandler implements ControlHandler {
       return;
     }
     try {
-      ObjectNode result = applySettings(SettingsFile.read(file));
+      ObjectNode result = applyReloadedSettings(SettingsFile.read(file));
       reply.sendResult(result.path("failed").isEmpty() ? ExitCode.OK : ExitCode.REFUSED, result);
     } catch (SettingsException e) {
       log.warn(
@@ -109,7 +109,7 @@ public final class ReloadHandler implements ControlHandler {
     }
   }
 
-  private ObjectNode applySettings(Settings next) {
+  private ObjectNode applyReloadedSettings(Settings next) {
     settingsListener.accept(next);
     SortedSet<String> restart = findChangedKeys(next.values());
     SortedSet<String> appliedKeys = new TreeSet<>();

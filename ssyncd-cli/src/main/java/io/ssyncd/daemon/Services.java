@@ -31,7 +31,7 @@ public final class Services {
     ALL.add(service);
   }
 
-  static List<ClusterService> createAll(Settings settings) {
+  static List<ClusterService> createEnabledServices(Settings settings) {
     return ALL.stream().flatMap(each -> each.apply(settings).stream()).toList();
   }
 }

@@ -211,7 +211,7 @@ final class TlsCommand implements Callable<Integer> {
 
   private static Set<String> validateNames(CommandLine commandLine, List<String> names) {
     for (String each : names) {
-      if (!SettingsFile.isValidName(each)) {
+      if (!SettingsFile.isValidClusterOrMemberName(each)) {
         throw new CommandLine.ParameterException(
             commandLine,
             "\""

@@ -52,7 +52,7 @@ class OptionalServicesTest {
           OptionalServices parts = new OptionalServices(settings, hooks)) {
         assertThat(parts.clusterServices()).isEmpty();
         assertThat(parts.statusSections()).isEmpty();
-        assertThat(parts.extraHandoverTime()).isZero();
+        assertThat(parts.extraTimeForLeadershipTransfer()).isZero();
         assertThat(parts.controlHandlers()).containsKeys("data-status", "files-status");
       }
     }

@@ -125,15 +125,16 @@ public class ReloadHandlerTest {
   void reloadReopensFarmOnlyWhenItsSettingsChanged() {
     Feed shop = Feed.farm("shop");
     Feed other = Feed.farm("my shop");
-    assertThat(new ReopenAfterReloadPredicate(Set.of("http.farms.shop.config")))
+    assertThat(new ReconnectAfterConfigReloadPredicate(Set.of("http.farms.shop.config")))
         .accepts(shop)
         .rejects(other);
-    assertThat(new ReopenAfterReloadPredicate(Set.of("http.farms.\"my shop\"")))
+    assertThat(new ReconnectAfterConfigReloadPredicate(Set.of("http.farms.\"my shop\"")))
         .accepts(other)
         .rejects(shop);
-    assertThat(new ReopenAfterReloadPredicate(Set.of("http.thinning.least"))).accepts(shop, other);
+    assertThat(new ReconnectAfterConfigReloadPredicate(Set.of("http.thinning.least")))
+        .accepts(shop, other);
     assertThat(
-            new ReopenAfterReloadPredicate(
+            new ReconnectAfterConfigReloadPredicate(
                 Set.of("http.materialise", "follower.cpu-percent", "recent.interval")))
         .rejects(shop, other);
   }

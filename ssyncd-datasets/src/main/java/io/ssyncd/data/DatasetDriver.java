@@ -10,8 +10,9 @@ import org.jspecify.annotations.Nullable;
  * applications) or a read-only replica. Used by one thread.
  *
  * <p>To make a replica live, call {@link #prepareToPromoteReplica} and then {@link
- * #makeAvailableToApplications}. To turn a live dataset into a replica, call {@link #takeOffline},
- * take a last snapshot, and call {@link #convertToReplica}.
+ * #makeAvailableToApplications}. To turn a live dataset into a replica, call {@link
+ * #makeUnavailableToApplications}, take a last snapshot, and call {@link
+ * #convertLiveDatasetToReplica}.
  *
  * <p>The process may crash between any two commands. After {@link #recoverInterruptedOperations},
  * the disk has a complete snapshot that is at least as new as the last complete one before the
@@ -86,16 +87,16 @@ public interface DatasetDriver {
    *
    * @param epoch the Raft log index at which the leadership began; used to name the backup
    */
-  void takeOffline(long epoch) throws IOException;
+  void makeUnavailableToApplications(long epoch) throws IOException;
 
   /**
    * Turns the formerly writable dataset into this member's read-only replica. The caller must first
-   * call {@link #takeOffline} and take a snapshot that contains all data.
+   * call {@link #makeUnavailableToApplications} and take a snapshot that contains all data.
    *
    * @param epoch the Raft log index at which the leadership began; used to name backups of
    *     conflicting data (preserved copies)
    */
-  void convertToReplica(long epoch) throws IOException;
+  void convertLiveDatasetToReplica(long epoch) throws IOException;
 
   /**
    * Rolls the replica back to a snapshot. Newer data is moved to a backup (a preserved copy)
@@ -119,7 +120,8 @@ public interface DatasetDriver {
 
   /**
    * Moves the dataset to the location that applications use, and verifies that it is accessible
-   * there. Call this after {@link #prepareToPromoteReplica}, or to undo {@link #takeOffline}.
+   * there. Call this after {@link #prepareToPromoteReplica}, or to undo {@link
+   * #makeUnavailableToApplications}.
    *
    * @param epoch the Raft log index at which the leadership began; used to name backups of
    *     conflicting data (preserved copies)

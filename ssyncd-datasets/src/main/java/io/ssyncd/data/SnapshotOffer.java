@@ -14,7 +14,7 @@ public interface SnapshotOffer {
    * Returns the ZFS datasets (parents first), or the single btrfs subvolume, that the offered
    * snapshot covers.
    */
-  List<DatasetOrSubvolume> datasetsOrSubvolumes();
+  List<DatasetOrSubvolume> offeredDatasetsOrSubvolumes();
 
   /**
    * Returns how many of the offered ZFS datasets or btrfs subvolumes may be transferred

@@ -48,7 +48,7 @@ public interface BlobStore {
   byte[] read(Hash hash, long offset, int maxBytes) throws IOException;
 
   /** Marks blobs to be verified before their next use. A corrupt blob then counts as missing. */
-  void markForVerification(Collection<Hash> hashes);
+  void markForHashCheckBeforeNextUse(Collection<Hash> hashes);
 
   /** Returns the blob's length in bytes, or -1 if it is not stored. */
   long size(Hash hash);
@@ -57,7 +57,7 @@ public interface BlobStore {
    * Sets the condition for throttling. While {@code isReplicatingSessions} returns true, this store
    * and the file set directories that use it limit their CPU and disk use.
    */
-  void setThrottlingCondition(BooleanSupplier isReplicatingSessions);
+  void throttleCpuAndDiskWhile(BooleanSupplier isReplicatingSessions);
 
   /** Deletes all blobs except the given ones. */
   void retainOnly(Collection<Hash> referenced) throws IOException;

@@ -11,12 +11,12 @@ public final class EditsRefusedException extends IOException {
 
   private final boolean busy;
 
-  public EditsRefusedException(RefusedException cause) {
+  public EditsRefusedException(FileSetRefusedException cause) {
     super(
         "the unpublished edits on this member prevent the service from being reloaded: "
             + cause.getMessage(),
         cause);
-    this.busy = cause.reason() == RefusedException.RefusalReason.BUSY;
+    this.busy = cause.reason() == FileSetRefusedException.RefusalReason.BUSY;
   }
 
   /** Returns whether a file was still being written, so that the check could not run. */

@@ -56,7 +56,7 @@ public record FileSet(
   }
 
   /** Returns whether the given member holds a copy of this file set. */
-  public boolean isHeldBy(String member, boolean isWitness) {
+  public boolean isReplicatedTo(String member, boolean isWitness) {
     return members.isEmpty() ? !isWitness : members.contains(member);
   }
 }

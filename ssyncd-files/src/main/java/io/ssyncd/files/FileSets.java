@@ -29,8 +29,8 @@ public interface FileSets extends AutoCloseable {
    * Publishes a directory as a new version of a file set. If nothing has changed, the result is the
    * current version.
    *
-   * <p>The future fails with {@link RefusedException} if the files are rejected or another version
-   * was published first. It may also fail with {@link java.io.IOException} or {@link
+   * <p>The future fails with {@link FileSetRefusedException} if the files are rejected or another
+   * version was published first. It may also fail with {@link java.io.IOException} or {@link
    * io.ssyncd.log.LogUnavailableException}.
    *
    * @param sourceDirectory the directory to publish; empty for the file set's own directory
@@ -56,7 +56,7 @@ public interface FileSets extends AutoCloseable {
    * Installs the last version that this host has stored, without needing a quorum, and returns that
    * version.
    */
-  CompletableFuture<FileSetVersion> restoreLastStoredVersion(String set);
+  CompletableFuture<FileSetVersion> installLastLocallyStoredVersion(String set);
 
   /**
    * Acknowledges a file set's conflict copies (backups of overwritten local edits) on all members,
@@ -74,7 +74,7 @@ public interface FileSets extends AutoCloseable {
    * Returns, for each file set, the locally changed paths that this member cannot publish at
    * present, such as files that are still being written. Never blocks.
    */
-  SortedMap<String, List<WithheldPath>> withheldPaths();
+  SortedMap<String, List<UnpublishablePath>> withheldPaths();
 
   /**
    * Returns the file list of a version or of a member's directory.
@@ -88,7 +88,7 @@ public interface FileSets extends AutoCloseable {
    * Reads at most {@code maxBytes} bytes of the file content with the given hash, from this host or
    * from another member.
    */
-  byte[] read(String set, Hash hash, int maxBytes) throws IOException;
+  byte[] readFileContent(String set, Hash hash, int maxBytes) throws IOException;
 
   /** Returns the current warnings about file sets. */
   List<Warning> warnings();
@@ -96,7 +96,7 @@ public interface FileSets extends AutoCloseable {
   /**
    * Returns the counters by name: {@code scans}, {@code scan_ms}, {@code overflows}, {@code
    * fetched_bytes}, {@code published}, {@code publish_ms}, and {@code refused_} followed by a
-   * {@link RefusedException.RefusalReason} in lower case.
+   * {@link FileSetRefusedException.RefusalReason} in lower case.
    */
   SortedMap<String, Long> counters();
 

@@ -43,20 +43,21 @@ public interface LocalTree extends AutoCloseable {
    * Returns how often file change events were lost because the kernel's or the JVM's event queue
    * overflowed.
    */
-  long watchOverflowCount();
+  long fileEventQueueOverflowCount();
 
   /**
    * Returns whether the files in the last scan have been unchanged for the configured {@code
    * settle} time, and so may be published. Ignores the paths that cannot be published at present
-   * ({@link #withheldPaths}). A periodic scan can be due while this method still returns false.
+   * ({@link #pathsWithheldFromPublishing}). A periodic scan can be due while this method still
+   * returns false.
    */
-  boolean isStableEnoughToPublish();
+  boolean isUnchangedForSettleTime();
 
   /**
    * Returns the paths whose local changes the last scan excluded from replication, such as files
    * that are still being written. Never blocks; any thread may call this method.
    */
-  default List<WithheldPath> withheldPaths() {
+  default List<UnpublishablePath> pathsWithheldFromPublishing() {
     return List.of();
   }
 
@@ -65,15 +66,15 @@ public interface LocalTree extends AutoCloseable {
    * such as files that were still being written. See {@link #prepareForPublishing(Manifest,
    * boolean)}.
    */
-  default List<WithheldPath> pathsOmittedFromLastPublish() {
+  default List<UnpublishablePath> pathsOmittedFromLastPublish() {
     return List.of();
   }
 
   /** Reads the live directory for an ad hoc query, without affecting when the next scan is due. */
-  Manifest readManifestOfLiveDirectory() throws IOException, RefusedException;
+  Manifest readManifestOfLiveDirectory() throws IOException, FileSetRefusedException;
 
   /** Scans the live directory and returns its manifest. */
-  Manifest scan(ScanDepth depth) throws IOException, RefusedException;
+  Manifest scan(ScanDepth depth) throws IOException, FileSetRefusedException;
 
   /**
    * Prepares the live directory for publishing: stores its contents as blobs and runs the check
@@ -84,14 +85,14 @@ public interface LocalTree extends AutoCloseable {
    * @param allowMassDeletion whether to skip that safety check
    */
   Manifest prepareForPublishing(Manifest previousVersion, boolean allowMassDeletion)
-      throws IOException, RefusedException;
+      throws IOException, FileSetRefusedException;
 
   /**
    * Prepares the live directory for publishing, like {@link #prepareForPublishing(Manifest,
    * boolean)} without {@code force}. Reuses the last scan if no file change was reported since.
    */
   default Manifest prepareLastScanForPublishing(Manifest previousVersion)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     return prepareForPublishing(previousVersion, /* allowMassDeletion= */ false);
   }
 
@@ -102,13 +103,13 @@ public interface LocalTree extends AutoCloseable {
    */
   Manifest prepareForPublishing(
       Path sourceDirectory, Manifest previousVersion, boolean allowMassDeletion)
-      throws IOException, RefusedException;
+      throws IOException, FileSetRefusedException;
 
   /**
    * Returns the file list of the installed version. Also restores that version's file contents to
    * the blob store, by copying those that are still present in the file set's directory.
    */
-  Manifest copyInstalledVersionToBlobStore() throws IOException, RefusedException;
+  Manifest copyInstalledVersionToBlobStore() throws IOException, FileSetRefusedException;
 
   /**
    * Writes a version to a staging directory, and validates it with the file set's check command.
@@ -116,20 +117,22 @@ public interface LocalTree extends AutoCloseable {
    *
    * @param progress repeatedly receives the number of entries written so far
    */
-  void stage(long version, Manifest next, IntConsumer progress)
-      throws IOException, RefusedException;
+  void stageAndCheckVersion(long version, Manifest next, IntConsumer progress)
+      throws IOException, FileSetRefusedException;
 
   /**
    * Writes a version to a staging directory and validates it with the file set's check command,
    * without reporting progress.
    */
-  default void stage(long version, Manifest next) throws IOException, RefusedException {
-    stage(version, next, progress -> {});
+  default void stageAndCheckVersion(long version, Manifest next)
+      throws IOException, FileSetRefusedException {
+    stageAndCheckVersion(version, next, progress -> {});
   }
 
   /**
    * Installs a staged version in the directory that the service uses. Local edits that would be
-   * overwritten are first saved as backups (conflict copies), which {@link #displacedEdits} lists.
+   * overwritten are first saved as backups (conflict copies), which {@link
+   * #listOverwrittenLocalEdits} lists.
    *
    * @param cause the reason for the installation, which decides whether non-conflicting local edits
    *     are kept. They are never kept on the first installation, or if the directory has lost most
@@ -139,13 +142,13 @@ public interface LocalTree extends AutoCloseable {
    * @return whether a conflict copy was saved
    */
   boolean installVersion(
-      long version, Manifest next, DisplacedEdit.Cause cause, boolean backUpReplacedVersion)
+      long version, Manifest next, OverwrittenLocalEdit.Cause cause, boolean backUpReplacedVersion)
       throws IOException;
 
   /**
    * Backs up the files that a rolled-back version had changed, so that those edits are not lost.
-   * The backups are created from the blob store and listed in {@link #displacedEdits}. A change is
-   * skipped if the directory still contains it, or if it already has a backup.
+   * The backups are created from the blob store and listed in {@link #listOverwrittenLocalEdits}. A
+   * change is skipped if the directory still contains it, or if it already has a backup.
    *
    * @param manifestBeforeChanges the version on which {@code rolledBack} was based
    */
@@ -158,9 +161,9 @@ public interface LocalTree extends AutoCloseable {
    *
    * @return whether an overwritten local edit was backed up
    */
-  default boolean installVersion(long version, Manifest next) throws IOException {
+  default boolean installVersionMergingLocalEdits(long version, Manifest next) throws IOException {
     return installVersion(
-        version, next, DisplacedEdit.Cause.CONFLICT, /* backUpReplacedVersion= */ false);
+        version, next, OverwrittenLocalEdit.Cause.CONFLICT, /* backUpReplacedVersion= */ false);
   }
 
   /**
@@ -169,16 +172,16 @@ public interface LocalTree extends AutoCloseable {
    *
    * @return the number of the last version that was completely installed, or 0 for none
    */
-  long resumeInterruptedInstall() throws IOException;
+  long resumeInstallAndGetLastCompleteVersion() throws IOException;
 
-  /** Adds the current content of each locally edited file to the {@link EditHistory}. */
-  void recordEditHistory() throws IOException, RefusedException;
+  /** Adds the current content of each locally edited file to the {@link LocalEditHistory}. */
+  void recordLocalEditsInHistory() throws IOException, FileSetRefusedException;
 
   /**
    * Returns the local edits that installing a version has overwritten or reverted, oldest first.
    * Omits edits that have since been published, or that an operator has dismissed.
    */
-  List<DisplacedEdit> displacedEdits() throws IOException;
+  List<OverwrittenLocalEdit> listOverwrittenLocalEdits() throws IOException;
 
   /**
    * Deletes the conflict copies (backups of overwritten local edits) that {@code version} has made
@@ -194,8 +197,8 @@ public interface LocalTree extends AutoCloseable {
       throws IOException;
 
   /**
-   * Clears the list that {@link #displacedEdits} returns. The conflict copies stay on disk, and may
-   * be pruned from now on.
+   * Clears the list that {@link #listOverwrittenLocalEdits} returns. The conflict copies stay on
+   * disk, and may be pruned from now on.
    */
   void dismissConflictCopies() throws IOException;
 
@@ -215,7 +218,7 @@ public interface LocalTree extends AutoCloseable {
    * @throws EditsRefusedException if the directory contains local edits and the check command
    *     rejects it
    */
-  void reloadService() throws IOException, RefusedException;
+  void runReloadCommand() throws IOException, FileSetRefusedException;
 
   /**
    * Returns the number of the installed version. It is 0 if there is none, or if an installation
@@ -228,7 +231,7 @@ public interface LocalTree extends AutoCloseable {
    * one directory for each version that overwrote edits.
    *
    * <p>The number of directories is limited to the number of retained versions. A directory is not
-   * deleted while {@link #displacedEdits} lists one of its backups.
+   * deleted while {@link #listOverwrittenLocalEdits} lists one of its backups.
    */
   List<Path> conflictDirectories();
 

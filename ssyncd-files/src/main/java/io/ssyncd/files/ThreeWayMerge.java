@@ -31,7 +31,7 @@ public final class ThreeWayMerge {
       Map<String, TreeEntry> base,
       Map<String, TreeEntry> local,
       Map<String, TreeEntry> incoming,
-      EditHistory history) {
+      LocalEditHistory history) {
     Set<String> paths = new HashSet<>(local.keySet());
     paths.addAll(incoming.keySet());
     Map<String, TreeEntry> merged = new HashMap<>();
@@ -46,9 +46,9 @@ public final class ThreeWayMerge {
     for (TreeEntry entry : incoming.values()) {
       if (!hasSameContent(entry, base.get(entry.path()))
           && hasSameContent(entry, merged.get(entry.path()))) {
-        for (String at = TreeRules.parentPath(entry.path());
+        for (String at = FileSetContentRules.parentPath(entry.path());
             !at.isEmpty();
-            at = TreeRules.parentPath(at)) {
+            at = FileSetContentRules.parentPath(at)) {
           if (!isDirectory(merged.get(at))) {
             merged.put(at, Objects.requireNonNull(incoming.get(at)));
           }
@@ -61,7 +61,9 @@ public final class ThreeWayMerge {
       if (isBelowFile(path, merged)) {
         merged.remove(path);
       } else {
-        for (String at = TreeRules.parentPath(path); !at.isEmpty(); at = TreeRules.parentPath(at)) {
+        for (String at = FileSetContentRules.parentPath(path);
+            !at.isEmpty();
+            at = FileSetContentRules.parentPath(at)) {
           merged.computeIfAbsent(at, up -> local.getOrDefault(up, incoming.get(up)));
         }
       }
@@ -73,7 +75,7 @@ public final class ThreeWayMerge {
       @Nullable TreeEntry base,
       @Nullable TreeEntry local,
       @Nullable TreeEntry incoming,
-      EditHistory history) {
+      LocalEditHistory history) {
     boolean keepsLocal =
         !hasSameContent(local, base)
             && !hasSameContent(local, incoming)
@@ -148,7 +150,9 @@ public final class ThreeWayMerge {
   }
 
   private static boolean isBelowFile(String path, Map<String, TreeEntry> entries) {
-    for (String at = TreeRules.parentPath(path); !at.isEmpty(); at = TreeRules.parentPath(at)) {
+    for (String at = FileSetContentRules.parentPath(path);
+        !at.isEmpty();
+        at = FileSetContentRules.parentPath(at)) {
       if (entries.containsKey(at) && !isDirectory(entries.get(at))) {
         return true;
       }

@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * f=1:600} also specify a mode.
  */
 class ThreeWayMergeTest {
-  private final EditHistory history = new EditHistory();
+  private final LocalEditHistory history = new LocalEditHistory();
 
   private static Manifest tree(String words) {
     List<TreeEntry> entries = new ArrayList<>();
@@ -44,7 +44,7 @@ class ThreeWayMergeTest {
   }
 
   private void observe(String base, String local) {
-    history.recordDirectoryState(tree(base).byPath(), tree(local).byPath());
+    history.recordLocalEditsAndDeletions(tree(base).byPath(), tree(local).byPath());
   }
 
   @ParameterizedTest(name = "{0}")
@@ -80,7 +80,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void mergeDoesNotRevertFileToEarlierLocalEdit() {
+  void keepsLocalFileIfIncomingFileMatchesEarlierLocalEdit() {
     observe("a=0", "a=1");
     observe("a=0", "a=2");
     assertThat(merge("a=0", "a=2", "a=1")).isEqualTo(tree("a=2"));
@@ -88,7 +88,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void mergeIgnoresLocalEditsOlderThanMergeBase() {
+  void incomingFileWinsIfItMatchesEditFromBeforeMergeBase() {
     observe("a=0", "a=1");
     observe("a=0", "a=2");
     observe("a=2", "a=3");
@@ -96,8 +96,8 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void editHistoryOfAPathDropsOldestEditBeyondLimit() {
-    for (int step = 1; step <= EditHistory.MAX_HISTORY_PER_PATH + 1; step++) {
+  void forgetsOldestEditOfPathWhenItsHistoryIsFull() {
+    for (int step = 1; step <= LocalEditHistory.MAX_HISTORY_PER_PATH + 1; step++) {
       observe("a=0", "a=" + step);
     }
     assertThat(merge("a=0", "a=last", "a=1")).isEqualTo(tree("a=1"));
@@ -106,7 +106,7 @@ class ThreeWayMergeTest {
 
   /** The merge must be idempotent because crash recovery merges an already merged tree again. */
   @Test
-  void mergeOfRandomTreesIsValidAndIdempotent() throws RefusedException {
+  void mergeOfRandomTreesIsValidAndIdempotent() throws FileSetRefusedException {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     System.out.println("-Dssyncd.seed=" + seed);
     Random random = new Random(seed);
@@ -115,7 +115,7 @@ class ThreeWayMergeTest {
       Map<String, TreeEntry> incoming = tree(randomTree(random, "")).byPath();
       Manifest merged =
           ThreeWayMerge.mergeTrees(base, tree(randomTree(random, "")).byPath(), incoming, history);
-      TreeRules.validateEntries(merged.entries());
+      FileSetContentRules.validateEntries(merged.entries());
       assertThat(ThreeWayMerge.mergeTrees(base, merged.byPath(), incoming, history))
           .as("seed %d, round %d", seed, round)
           .isEqualTo(merged);

@@ -102,7 +102,7 @@ final class ByteReader {
   }
 
   /** Throws if any unread bytes remain. */
-  void requireEnd() throws MalformedEntryException {
+  void requireNoTrailingBytes() throws MalformedEntryException {
     if (position < end) {
       throw malformedException("the data has " + (end - position) + " unexpected trailing bytes");
     }

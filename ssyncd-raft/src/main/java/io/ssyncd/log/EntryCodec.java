@@ -200,7 +200,7 @@ public final class EntryCodec {
       throw new MalformedEntryException(
           0, "the log entry has an invalid size of " + entry.length + " bytes");
     }
-    return new EntryDecoder(entry, interner).decode();
+    return new LogEntryDecoder(entry, interner).decode();
   }
 
   private static byte[] encode(Entry.Batch batch) {
@@ -279,12 +279,13 @@ public final class EntryCodec {
       putUuid(to, command.request()).put((byte) CLEAR).put((byte) clear.kind().code());
       return scope == null ? to.put((byte) 0).array() : putName(to.put((byte) 1), name).array();
     } else if (operation instanceof Entry.Operation.StartFeed start) {
-      return encode(command.request(), START_FEED, start.feed());
+      return encodeStartOrStopCommand(command.request(), START_FEED, start.feed());
     }
-    return encode(command.request(), STOP_FEED, ((Entry.Operation.StopFeed) operation).feed());
+    return encodeStartOrStopCommand(
+        command.request(), STOP_FEED, ((Entry.Operation.StopFeed) operation).feed());
   }
 
-  private static byte[] encode(UUID requestId, int operationCode, Feed feed) {
+  private static byte[] encodeStartOrStopCommand(UUID requestId, int operationCode, Feed feed) {
     byte[] name = encodeUtf8(feed.name());
     ByteBuffer to =
         allocateEntry(requiredFormatExtensions(feed.kind()), COMMAND, 16 + 2 + 1 + name.length);

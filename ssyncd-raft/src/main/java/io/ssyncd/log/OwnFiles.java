@@ -71,8 +71,8 @@ public final class OwnFiles {
    */
   public static void close(Path directory) {
     try {
-      int mode = mode(directory);
-      if ((mode & GROUP_AND_OTHER_BITS) != 0 && isSharedWithOtherUsers(directory)) {
+      int mode = permissionBits(directory);
+      if ((mode & GROUP_AND_OTHER_BITS) != 0 && isDirectorySharedWithOtherUsers(directory)) {
         log.warn(
             "Other users can access {} (mode {}). ssyncd leaves the mode unchanged because the"
                 + " directory also holds other files. Give ssyncd a directory of its own.",
@@ -96,7 +96,7 @@ public final class OwnFiles {
           directory,
           e.toString());
     }
-    for (File file : listFiles(directory)) {
+    for (File file : listFilesOrEmpty(directory)) {
       if (file.isFile()) {
         closeOne(file.toPath());
       }
@@ -124,32 +124,32 @@ public final class OwnFiles {
    *   <li>it contains a subdirectory or socket that other users can access.
    * </ul>
    */
-  private static boolean isSharedWithOtherUsers(Path directory) throws IOException {
+  private static boolean isDirectorySharedWithOtherUsers(Path directory) throws IOException {
     Object owner = Files.getAttribute(directory, "unix:uid");
-    boolean shared = (mode(directory) & STICKY_BIT) != 0;
-    for (File file : listFiles(directory)) {
+    boolean shared = (permissionBits(directory) & STICKY_BIT) != 0;
+    for (File file : listFilesOrEmpty(directory)) {
       Path each = file.toPath();
       if (!Files.isSymbolicLink(each)) {
         Object fileOwner = Files.getAttribute(each, "unix:uid");
-        boolean used = !file.isFile() && (mode(each) & GROUP_AND_OTHER_BITS) != 0;
+        boolean used = !file.isFile() && (permissionBits(each) & GROUP_AND_OTHER_BITS) != 0;
         shared |= used || !fileOwner.equals(owner) && !fileOwner.equals(0);
       }
     }
     return shared;
   }
 
-  private static File[] listFiles(Path directory) {
+  private static File[] listFilesOrEmpty(Path directory) {
     File[] files = directory.toFile().listFiles();
     return files == null ? new File[0] : files;
   }
 
-  private static int mode(Path file) throws IOException {
+  private static int permissionBits(Path file) throws IOException {
     return (int) Files.getAttribute(file, "unix:mode") & 07777;
   }
 
   /** Removes group and other permissions, and returns whether the file had any. */
   private static boolean restrictToOwner(Path file) throws IOException {
-    int mode = mode(file);
+    int mode = permissionBits(file);
     if ((mode & GROUP_AND_OTHER_BITS) == 0) {
       return false;
     }

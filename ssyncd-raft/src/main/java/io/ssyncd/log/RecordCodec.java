@@ -131,7 +131,7 @@ public final class RecordCodec {
       throws MalformedEntryException {
     ByteReader reader = new ByteReader(from, offset, length);
     SessionRecord record = read(scope, reader, interner);
-    reader.requireEnd();
+    reader.requireNoTrailingBytes();
     return record;
   }
 

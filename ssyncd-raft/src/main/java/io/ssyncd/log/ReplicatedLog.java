@@ -85,7 +85,7 @@ public interface ReplicatedLog extends AutoCloseable {
    * timeout and not through {@link #transfer}. The result is valid only for a few seconds after the
    * election. An implementation that does not track the reason returns false.
    */
-  default boolean wasElectedAfterTimeout() {
+  default boolean wasElectedAfterElectionTimeout() {
     return false;
   }
 

@@ -63,7 +63,7 @@ public final class Fields implements Comparable<Fields> {
   @Override
   public int compareTo(Fields other) {
     for (int i = 1; i < Math.min(all.length, other.all.length); i += 2) {
-      int order = compare(all[i], other.all[i]);
+      int order = compareFieldValues(all[i], other.all[i]);
       if (order != 0) {
         return order;
       }
@@ -71,7 +71,7 @@ public final class Fields implements Comparable<Fields> {
     return Integer.compare(all.length, other.all.length);
   }
 
-  private static int compare(@Nullable Object a, @Nullable Object b) {
+  private static int compareFieldValues(@Nullable Object a, @Nullable Object b) {
     if (a instanceof Number x && b instanceof Number y) {
       return Long.compare(x.longValue(), y.longValue());
     }

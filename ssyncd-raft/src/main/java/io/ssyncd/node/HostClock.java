@@ -112,7 +112,7 @@ public final class HostClock {
     if (Math.abs(jump) >= LEAST_JUMP.toMillis()) {
       netStepsMs += jump;
       if (jump > 0) {
-        recordForwardStep(monotonicMs, jump);
+        recordForwardClockStep(monotonicMs, jump);
       }
       log.warn(
           "This host's clock jumped {} ms {}. Session timestamps may be off by that amount.",
@@ -159,11 +159,11 @@ public final class HostClock {
     if (before - errorMs >= LEAST_JUMP.toMillis()) {
       // The cluster time (the median of all members' clocks) has jumped forward. Record that like a
       // forward step of the local clock, because it also makes records appear older than they are.
-      recordForwardStep(steadyMillis(), before - errorMs);
+      recordForwardClockStep(steadyMillis(), before - errorMs);
     }
   }
 
-  private void recordForwardStep(long atMs, long sizeMs) {
+  private void recordForwardClockStep(long atMs, long sizeMs) {
     forwardSteps.merge(atMs, sizeMs, Long::sum);
     if (forwardSteps.size() > MAX_STEPS) {
       long oldestMs = forwardSteps.pollFirstEntry().getValue();
@@ -174,7 +174,7 @@ public final class HostClock {
   private void updateOffsetFromClusterTime() {
     long measured =
         peerClockOffsetsMs.isEmpty()
-            ? -netBackwardStepMs()
+            ? -netBackwardClockStepMs()
             : wallMinusMonotonicMs - medianWallClockOffsetOfMembersMs();
     // Update the offset between this host's clock and cluster time. An offset close to zero counts
     // as zero, and a small change of the offset is ignored, so that measurement jitter does not
@@ -228,14 +228,14 @@ public final class HostClock {
    * therefore not expire records whose TTL is {@code durationMs}.
    */
   public synchronized boolean wasSetForwardWithin(long durationMs) {
-    return sumRecentForwardStepsMs(durationMs) > 0;
+    return sumRecentForwardClockStepsMs(durationMs) > 0;
   }
 
   /**
    * Returns the total size in milliseconds of the forward clock steps within the last {@code
    * durationMs}.
    */
-  public synchronized long sumRecentForwardStepsMs(long durationMs) {
+  public synchronized long sumRecentForwardClockStepsMs(long durationMs) {
     long unused = millis();
     long nowMs = steadyMillis();
     long totalMs = 0;
@@ -256,10 +256,10 @@ public final class HostClock {
    */
   public synchronized long behindMillis() {
     long unused = millis();
-    return netBackwardStepMs();
+    return netBackwardClockStepMs();
   }
 
-  private long netBackwardStepMs() {
+  private long netBackwardClockStepMs() {
     return netStepsMs < 0 && -netStepsMs <= MAX_CORRECTED_BACKWARD_STEP.toMillis()
         ? -netStepsMs
         : 0;

@@ -87,7 +87,7 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
    * Returns the worst readiness state among {@link #problems}. A limitation that the operator
    * configured deliberately does not make the member unready.
    */
-  public Readiness.State state() {
+  public Readiness.State worstProblemState() {
     return problems().values().stream().reduce(Readiness.READY, Readiness::worseOf).state();
   }
 

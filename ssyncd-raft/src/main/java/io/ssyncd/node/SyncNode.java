@@ -14,7 +14,7 @@ import io.ssyncd.node.history.LogHistory;
 import io.ssyncd.node.ingest.IngestCounters;
 import io.ssyncd.node.lifecycle.NodeComponents;
 import io.ssyncd.node.lifecycle.NodeLifecycle;
-import io.ssyncd.node.service.ClusterServices;
+import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -54,7 +54,7 @@ public final class SyncNode implements AutoCloseable {
   private volatile List<EndpointFactory> endpoints;
   private volatile List<Feed> configured;
   private final VipWatch.HostNetworkState host;
-  private final ClusterServices services;
+  private final ClusterServiceRegistry services;
   private final SessionTable table;
   private final NodeLifecycle lifecycle;
   private final List<NodeChange.Listener> listeners = new CopyOnWriteArrayList<>();
@@ -97,7 +97,7 @@ public final class SyncNode implements AutoCloseable {
     this.raft = log;
     this.endpoints = List.copyOf(endpoints);
     this.configured = config.feeds();
-    this.services = new ClusterServices(services);
+    this.services = new ClusterServiceRegistry(services);
     this.table = new SessionTable(this.services.all());
     this.tuning = tuning;
     this.host = host;
@@ -139,7 +139,7 @@ public final class SyncNode implements AutoCloseable {
 
   /** Returns this member's current status. Never blocks. */
   public NodeStatus status() {
-    return requireStarted().status.currentStatus();
+    return requireStartedComponents().status.currentStatus();
   }
 
   /**
@@ -147,7 +147,7 @@ public final class SyncNode implements AutoCloseable {
    * zero. A stall of many seconds means that the process should be restarted. Never blocks.
    */
   public Duration stalled() {
-    Duration node = requireStarted().dispatcher.timeSinceLastTick();
+    Duration node = requireStartedComponents().dispatcher.timeSinceLastTick();
     Duration log = raft.stalled();
     return node.compareTo(log) > 0 ? node : log;
   }
@@ -157,7 +157,7 @@ public final class SyncNode implements AutoCloseable {
    * proxy and kernel while it is a follower. Never blocks.
    */
   public FollowedSinks followed() {
-    return requireStarted().standbySync.status();
+    return requireStartedComponents().standbySync.standbySyncStatus();
   }
 
   /**
@@ -199,7 +199,7 @@ public final class SyncNode implements AutoCloseable {
    * @param shouldReopen selects the farms, or groups of tables or maps, to close and reopen
    */
   public void exchange(NodeConfig next, List<EndpointFactory> kinds, Predicate<Feed> shouldReopen) {
-    NodeComponents currentParts = requireStarted();
+    NodeComponents currentParts = requireStartedComponents();
     endpoints = List.copyOf(kinds);
     configured = next.feeds();
     currentParts.reconfigure(next, endpoints, shouldReopen);
@@ -225,7 +225,7 @@ public final class SyncNode implements AutoCloseable {
    * @return the report; the future fails only on an internal error
    */
   public CompletableFuture<WriteReport> write(WriteRequest request) {
-    return requireStarted().writes.write(request);
+    return requireStartedComponents().writes.write(request);
   }
 
   /**
@@ -236,7 +236,7 @@ public final class SyncNode implements AutoCloseable {
    *     invalid, or with {@link UnknownFarmException} if it stops or clears an unknown farm.
    */
   public CompletableFuture<Void> execute(Entry.Operation operation) {
-    return requireStarted().operatorCommands.execute(operation);
+    return requireStartedComponents().operatorCommands.execute(operation);
   }
 
   /**
@@ -250,7 +250,7 @@ public final class SyncNode implements AutoCloseable {
    *     cleared.
    */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
-    return requireStarted().operatorCommands.clear(kind, scope);
+    return requireStartedComponents().operatorCommands.clear(kind, scope);
   }
 
   /**
@@ -265,7 +265,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public PurgeReport purge(Predicate<SessionRecord> recordFilter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
-    return requireStarted().purges.purge(recordFilter, dryRun);
+    return requireStartedComponents().purges.purge(recordFilter, dryRun);
   }
 
   /**
@@ -279,7 +279,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public SavedTable save(OutputStream to)
       throws IOException, LogUnavailableException, InterruptedException {
-    return requireStarted().snapshots.save(to, key -> false).orElseThrow();
+    return requireStartedComponents().snapshots.save(to, key -> false).orElseThrow();
   }
 
   /**
@@ -290,7 +290,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public Optional<SavedTable> save(OutputStream to, Predicate<SessionKey> withheld)
       throws IOException, LogUnavailableException, InterruptedException {
-    return requireStarted().snapshots.save(to, withheld);
+    return requireStartedComponents().snapshots.save(to, withheld);
   }
 
   /**
@@ -305,7 +305,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public RestoreReport restore(InputStream from, boolean otherCluster)
       throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
-    return requireStarted().snapshots.restore(from, otherCluster);
+    return requireStartedComponents().snapshots.restore(from, otherCluster);
   }
 
   /**
@@ -315,7 +315,7 @@ public final class SyncNode implements AutoCloseable {
    * @return whether an unfinished restore existed
    */
   public boolean abandonRestore() throws LogUnavailableException, InterruptedException {
-    return requireStarted().snapshots.abandonRestore();
+    return requireStartedComponents().snapshots.abandonUnfinishedRestoreIfAny();
   }
 
   /**
@@ -325,7 +325,7 @@ public final class SyncNode implements AutoCloseable {
    *     LogUnavailableException}
    */
   public CompletableFuture<DigestReport> compareDigests() {
-    return requireStarted().digests.compareMemberDigests();
+    return requireStartedComponents().digests.compareMemberDigests();
   }
 
   /**
@@ -337,7 +337,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public TableDiff diff(String first, String second, int maxRecords)
       throws LogUnavailableException, InterruptedException {
-    return requireStarted().diffs.compare(first, second, maxRecords);
+    return requireStartedComponents().diffs.compare(first, second, maxRecords);
   }
 
   /**
@@ -349,7 +349,7 @@ public final class SyncNode implements AutoCloseable {
    *     names the leader
    */
   public CompletableFuture<RecordImport> beginImport(String name) {
-    return requireStarted().imports.beginImport(name);
+    return requireStartedComponents().imports.beginImportIfLeader(name);
   }
 
   /**
@@ -364,7 +364,7 @@ public final class SyncNode implements AutoCloseable {
       throws LogUnavailableException, InterruptedException {
     List<SessionKey> held =
         find(keyFilter, Histories.MAX_RECORDS).stream().map(SessionRecord::key).toList();
-    return requireStarted().histories.read(keyFilter, held, maxChanges);
+    return requireStartedComponents().histories.read(keyFilter, held, maxChanges);
   }
 
   /** Returns up to {@code maxRecords} replicated records whose keys match the filter. */
@@ -385,12 +385,12 @@ public final class SyncNode implements AutoCloseable {
    * ssyncd version and its uptime. Never blocks.
    */
   public List<NodeStatus.MemberDetails> memberDetails() {
-    return requireStarted().members.listMemberDetails();
+    return requireStartedComponents().members.listMemberDetails();
   }
 
   /** Returns the recent leader changes that this member observed, newest first. Never blocks. */
   public List<LeaderChange> leaderChanges() {
-    return requireStarted().leaders.newestFirst();
+    return requireStartedComponents().leaders.newestFirst();
   }
 
   /** Returns the number of record changes applied since the daemon started. Never blocks. */
@@ -403,7 +403,7 @@ public final class SyncNode implements AutoCloseable {
    * as secret if this host does not know its service's session type. Never blocks.
    */
   public boolean isSecret(SessionKey key) {
-    return requireStarted().feeds.mayContainSecret(key);
+    return requireStartedComponents().feeds.mayContainSecret(key);
   }
 
   /** Returns the endpoint factories, one for each enabled record kind. */
@@ -416,7 +416,7 @@ public final class SyncNode implements AutoCloseable {
    * host's proxy uses.
    */
   public HostRecords known() {
-    return requireStarted().feeds;
+    return requireStartedComponents().feeds;
   }
 
   /**
@@ -429,7 +429,7 @@ public final class SyncNode implements AutoCloseable {
    *     eligible.
    */
   public CompletableFuture<Void> transfer(@Nullable String member) {
-    return requireStarted().leadershipControl.transferTo(member);
+    return requireStartedComponents().leadershipControl.transferTo(member);
   }
 
   /**
@@ -438,8 +438,8 @@ public final class SyncNode implements AutoCloseable {
    *
    * @param member the target; null for the best other member
    */
-  public TransferCheck checkTransfer(@Nullable String member) {
-    return requireStarted().transferChecks.check(member);
+  public TransferCheck checkLeadershipTransfer(@Nullable String member) {
+    return requireStartedComponents().transferChecks.check(member);
   }
 
   /**
@@ -448,7 +448,7 @@ public final class SyncNode implements AutoCloseable {
    * would stay leader. Never blocks.
    */
   public Optional<String> betterLeader() {
-    return Optional.ofNullable(requireStarted().transfers.preferredHandoverTarget());
+    return Optional.ofNullable(requireStartedComponents().transfers.preferredHandoverTarget());
   }
 
   /**
@@ -456,7 +456,7 @@ public final class SyncNode implements AutoCloseable {
    * blocks.
    */
   public boolean isOutOfService() {
-    return requireStarted().maintenanceMode.isEnabled();
+    return requireStartedComponents().maintenanceMode.isEnabled();
   }
 
   /**
@@ -469,24 +469,24 @@ public final class SyncNode implements AutoCloseable {
    * @throws IOException if the mode could not be saved; the mode is then unchanged
    */
   public void takeOutOfService(boolean out) throws IOException {
-    requireStarted().leadershipControl.setMaintenanceMode(out);
+    requireStartedComponents().leadershipControl.setMaintenanceMode(out);
   }
 
   /** Adds a member to the cluster, or changes its address; see {@link ReplicatedLog#addMember}. */
   public CompletableFuture<Void> addMember(String name, LogConfig.MemberAddress address) {
-    NodeComponents unused = requireStarted();
+    NodeComponents unused = requireStartedComponents();
     return raft.addMember(name, address);
   }
 
   /** Removes a member from the cluster; see {@link ReplicatedLog#removeMember}. */
   public CompletableFuture<Void> removeMember(String name, boolean force) {
-    NodeComponents unused = requireStarted();
+    NodeComponents unused = requireStartedComponents();
     return raft.removeMember(name, force);
   }
 
   /** Returns a future that completes with the reason when a fatal error halts this member. */
   public CompletableFuture<String> halted() {
-    return lifecycle.haltReason();
+    return lifecycle.whenHalted();
   }
 
   /**
@@ -498,7 +498,7 @@ public final class SyncNode implements AutoCloseable {
     lifecycle.close();
   }
 
-  private NodeComponents requireStarted() {
+  private NodeComponents requireStartedComponents() {
     return lifecycle.requireStarted();
   }
 
@@ -507,11 +507,11 @@ public final class SyncNode implements AutoCloseable {
    * point does an operator's {@code clear} command also empty this host's kernel tables. For tests.
    */
   boolean canApplyClearCommandsToKernel() {
-    return requireStarted().clears.canDistinguishNewFromReplayedCommands();
+    return requireStartedComponents().clears.canDistinguishNewFromReplayedClears();
   }
 
   /** Returns the counters of ingested batches and changes. For tests. */
   IngestCounters ingestCounters() {
-    return requireStarted().leaderTerms.ingestCounters();
+    return requireStartedComponents().leaderTerms.ingestCounters();
   }
 }

@@ -3,8 +3,8 @@ package io.ssyncd.node;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The result of {@link SyncNode#checkTransfer}: whether a planned leadership transfer should start
- * now.
+ * The result of {@link SyncNode#checkLeadershipTransfer}: whether a planned leadership transfer
+ * should start now.
  *
  * @param target the member that would become leader; null if no member is eligible
  * @param reason why the transfer must wait or is refused; empty if it may start

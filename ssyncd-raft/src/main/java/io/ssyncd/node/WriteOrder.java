@@ -77,7 +77,7 @@ public record WriteOrder(
   }
 
   /** Creates the parameters of a write that an operator requested with {@code ssyncdctl write}. */
-  public static WriteOrder ofRequest(TableView table, WriteRequest request, Fence fence) {
+  public static WriteOrder ofOperatorRequest(TableView table, WriteRequest request, Fence fence) {
     Scope scope = request.scope();
     Set<Scope> scopes = scope == null ? Set.of() : Set.of(scope);
     return new WriteOrder(table, scopes, request.dryRun(), request.force(), fence);
@@ -87,7 +87,7 @@ public record WriteOrder(
    * Creates the parameters of a follower's periodic write (standby sync) to a proxy that may be
    * serving clients during the write.
    */
-  public static WriteOrder ofStandbySyncToProxyWithClients(
+  public static WriteOrder ofStandbySyncWhileProxyMayServeClients(
       TableView table, Set<Scope> scopes, Fence fence) {
     return new WriteOrder(
         table, scopes, /* dryRun= */ false, /* force= */ true, fence, /* routine= */ true);
@@ -95,9 +95,9 @@ public record WriteOrder(
 
   /**
    * Returns whether the destination may be serving clients during the write; see {@link
-   * #ofStandbySyncToProxyWithClients}.
+   * #ofStandbySyncWhileProxyMayServeClients}.
    */
-  public boolean mayTargetBeServingClients() {
+  public boolean mayProxyBeServingClients() {
     return routine && force;
   }
 

@@ -31,7 +31,7 @@ final class AppliedRequests {
    * The time at which an operator last cleared or purged each farm, table, map or record kind. The
    * times are decoded from the remembered request IDs.
    */
-  private final Map<DropWatermark.ClearOrPurgeTarget, Long> watermarks = new HashMap<>();
+  private final Map<ClearOrPurgeWatermark.ClearOrPurgeTarget, Long> watermarks = new HashMap<>();
 
   private long hashSum;
 
@@ -53,24 +53,28 @@ final class AppliedRequests {
       throw new IllegalStateException("request " + request + " was applied twice");
     }
     hashSum += hash(request, result);
-    DropWatermark.fromRequestId(request).ifPresent(this::recordClearOrPurgeTime);
+    ClearOrPurgeWatermark.decodeFromRequestId(request)
+        .ifPresent(this::rememberLatestClearOrPurgeTime);
     if (requests.size() > MAX_REQUESTS) {
       Map.Entry<UUID, RequestResult> oldest = requests.entrySet().iterator().next();
       hashSum -= hash(oldest.getKey(), oldest.getValue());
       requests.remove(oldest.getKey());
-      if (DropWatermark.fromRequestId(oldest.getKey()).isPresent()) {
+      if (ClearOrPurgeWatermark.decodeFromRequestId(oldest.getKey()).isPresent()) {
         // The evicted request was an operator's clear or purge command, whose time is encoded in
         // its ID. Rebuild the times of such commands from the remaining IDs. A member that loads a
         // snapshot sees only those IDs, and all members must have the same times.
         watermarks.clear();
         requests
             .keySet()
-            .forEach(id -> DropWatermark.fromRequestId(id).ifPresent(this::recordClearOrPurgeTime));
+            .forEach(
+                id ->
+                    ClearOrPurgeWatermark.decodeFromRequestId(id)
+                        .ifPresent(this::rememberLatestClearOrPurgeTime));
       }
     }
   }
 
-  private void recordClearOrPurgeTime(DropWatermark watermark) {
+  private void rememberLatestClearOrPurgeTime(ClearOrPurgeWatermark watermark) {
     watermarks.merge(watermark.target(), watermark.atMs(), Math::max);
   }
 
@@ -83,9 +87,11 @@ final class AppliedRequests {
       return OptionalLong.empty();
     }
     long ofScope =
-        watermarks.getOrDefault(DropWatermark.ClearOrPurgeTarget.of(scope.kind(), scope), -1L);
+        watermarks.getOrDefault(
+            ClearOrPurgeWatermark.ClearOrPurgeTarget.of(scope.kind(), scope), -1L);
     long ofKind =
-        watermarks.getOrDefault(DropWatermark.ClearOrPurgeTarget.of(scope.kind(), null), -1L);
+        watermarks.getOrDefault(
+            ClearOrPurgeWatermark.ClearOrPurgeTarget.of(scope.kind(), null), -1L);
     long latest = Math.max(ofScope, ofKind);
     return latest < 0 ? OptionalLong.empty() : OptionalLong.of(latest);
   }

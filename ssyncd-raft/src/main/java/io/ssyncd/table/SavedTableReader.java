@@ -56,14 +56,15 @@ public final class SavedTableReader {
     long recent = from.readLong("number of xt_recent entries");
     SortedMap<Kind, Long> others = new TreeMap<>();
     if (version == SavedTable.VERSION_WITH_OTHERS) {
-      readRecordCountsOfAdditionalKinds(others);
+      readCountsOfKindsOtherThanHttpAndRecent(others);
     }
     String digest = TableDigest.toHex(from.readLong("digest"));
     from.verifyChecksum();
     header = new SavedTable(cluster, member, index, epoch, savedAtMs, http, recent, digest, others);
   }
 
-  private void readRecordCountsOfAdditionalKinds(Map<Kind, Long> countsByKind) throws IOException {
+  private void readCountsOfKindsOtherThanHttpAndRecent(Map<Kind, Long> countsByKind)
+      throws IOException {
     int count = from.readU8("number of record kinds besides http and recent");
     for (int i = 0; i < count; i++) {
       int code = from.readU8("kind");
@@ -102,7 +103,7 @@ public final class SavedTableReader {
     }
     long began = from.offset() - 1;
     try {
-      List<SessionRecord> records = readBlock();
+      List<SessionRecord> records = readBlockOfRecords();
       from.verifyChecksum();
       return records;
     } catch (IllegalArgumentException e) {
@@ -112,7 +113,7 @@ public final class SavedTableReader {
     }
   }
 
-  private List<SessionRecord> readBlock() throws IOException {
+  private List<SessionRecord> readBlockOfRecords() throws IOException {
     Kind kind = Kind.ofCode(from.readU8("kind of a block"));
     Scope scope = new Scope(kind, interner.name(from.readName("name of a scope")));
     long seed = TableDigest.hashSeedFor(scope);

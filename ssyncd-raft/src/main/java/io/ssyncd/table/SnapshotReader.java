@@ -66,7 +66,7 @@ final class SnapshotReader {
     }
     boolean forms = version == SnapshotFormat.VERSION_WITH_OPTIONAL_FORMATS;
     if (forms) {
-      readFormatCodes();
+      readRecordKindAndStateMachineCodes();
     }
     state.appliedIndex = from.readLong("applied index");
     state.epoch = from.readLong("epoch");
@@ -74,8 +74,8 @@ final class SnapshotReader {
     if (readFlag("whether a member is currently replicating its local session changes")) {
       state.ingester = interner.name(from.readName("ingester"));
     }
-    readFeedListInto("started feeds", state.startedFeeds);
-    readFeedListInto("stopped feeds", state.stoppedFeeds);
+    readFarmAndKindListInto("started feeds", state.startedFeeds);
+    readFarmAndKindListInto("stopped feeds", state.stoppedFeeds);
     readRequestDeduplicationTable();
     readDigestCheckpoints();
     if (version > 1) {
@@ -83,7 +83,7 @@ final class SnapshotReader {
     }
     readRecordsOfAllScopes(state.scopes);
     if (forms) {
-      readStateMachines();
+      readClusterServiceSnapshots();
     }
     verifyDigest();
     from.verifyEnd();
@@ -94,13 +94,13 @@ final class SnapshotReader {
    * Reads the codes of the record kinds and state machines that the snapshot uses. Rejects unknown
    * codes, which a newer release may have written.
    */
-  private void readFormatCodes() throws IOException {
+  private void readRecordKindAndStateMachineCodes() throws IOException {
     int count = from.readU8("number of forms");
     for (int i = 0; i < count; i++) {
       int formatCode = from.readU8("form");
       if (formatCode < EntryCodec.FIRST_SERVICE
           ? !Kind.isCode(formatCode)
-          : !hasStateMachine(formatCode)) {
+          : !isKnownStateMachineCode(formatCode)) {
         throw from.corruptionError(
             "this member must be upgraded, because the snapshot comes from a newer release and"
                 + " contains the unknown "
@@ -111,15 +111,15 @@ final class SnapshotReader {
     }
   }
 
-  private boolean hasStateMachine(int formatCode) {
+  private boolean isKnownStateMachineCode(int formatCode) {
     return state.services.containsKey(formatCode);
   }
 
-  private void readStateMachines() throws IOException {
+  private void readClusterServiceSnapshots() throws IOException {
     int count = from.readU8("number of state machines");
     for (int i = 0; i < count; i++) {
       int formatCode = from.readU8("state machine");
-      if (!state.forms.contains(formatCode) || !hasStateMachine(formatCode)) {
+      if (!state.forms.contains(formatCode) || !isKnownStateMachineCode(formatCode)) {
         throw from.corruptionError(
             "state machine " + formatCode + " is not declared in the snapshot's header");
       }
@@ -140,7 +140,8 @@ final class SnapshotReader {
     return flag == 1;
   }
 
-  private void readFeedListInto(String description, Collection<Feed> feeds) throws IOException {
+  private void readFarmAndKindListInto(String description, Collection<Feed> feeds)
+      throws IOException {
     int count = from.readCount("number of " + description);
     for (int i = 0; i < count; i++) {
       Kind kind = Kind.ofCode(from.readU8(description));
@@ -185,7 +186,8 @@ final class SnapshotReader {
   private void readUnfinishedBackupRestore() throws IOException {
     if (readFlag("whether a backup is being restored")) {
       UUID request = from.readUuid("restore");
-      StagedRestore restoring = new StagedRestore(request, from.readLong("time of a restore"));
+      StagedBackupRestore restoring =
+          new StagedBackupRestore(request, from.readLong("time of a restore"));
       restoring.parts = from.readCount("parts of a restore");
       readRecordsOfAllScopes(restoring.scopes);
       state.restoring = restoring;

@@ -42,7 +42,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
    * @throws IOException if an additional state machine cannot take its snapshot
    */
   SnapshotWriter(TableState state) throws IOException {
-    captureHeaderAndRecords(state);
+    bufferHeaderAndCollectRecordLists(state);
     headerBytes = headerBuffer.toByteArray();
     hasOptionalFormats = !state.forms.isEmpty();
     for (int form : state.forms.tailSet(EntryCodec.FIRST_SERVICE)) {
@@ -65,7 +65,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
       }
     }
     if (hasOptionalFormats) {
-      writeStateMachines(out);
+      writeClusterServiceSnapshots(out);
     }
     out.writeLong(digest);
     out.flush();
@@ -73,7 +73,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     out.flush();
   }
 
-  private void captureHeaderAndRecords(TableState state) throws IOException {
+  private void bufferHeaderAndCollectRecordLists(TableState state) throws IOException {
     to.writeLong(SnapshotFormat.MAGIC);
     boolean forms = !state.forms.isEmpty();
     to.writeShort(forms ? SnapshotFormat.VERSION_WITH_OPTIONAL_FORMATS : SnapshotFormat.VERSION);
@@ -91,15 +91,15 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     if (ingester != null) {
       writeName(ingester);
     }
-    writeFeedList(state.startedFeeds);
-    writeFeedList(state.stoppedFeeds);
+    writeFarmAndKindList(state.startedFeeds);
+    writeFarmAndKindList(state.stoppedFeeds);
     writeRequestDeduplicationTable(state.requests.resultsByRequestId());
     writeDigestCheckpoints(state.digestCheckpoints);
     writeUnfinishedBackupRestore(state.restoring);
     records.add(state.scopes.records());
   }
 
-  private void writeStateMachines(DataOutputStream out) throws IOException {
+  private void writeClusterServiceSnapshots(DataOutputStream out) throws IOException {
     out.writeByte(services.size());
     for (Map.Entry<Integer, StateMachine.Snapshot> each : services.entrySet()) {
       out.writeByte(each.getKey());
@@ -109,7 +109,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
   }
 
-  private void writeFeedList(Collection<Feed> feeds) throws IOException {
+  private void writeFarmAndKindList(Collection<Feed> feeds) throws IOException {
     to.writeInt(feeds.size());
     for (Feed feed : feeds) {
       to.writeByte(feed.kind().code());
@@ -136,7 +136,8 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
   }
 
-  private void writeUnfinishedBackupRestore(@Nullable StagedRestore restoring) throws IOException {
+  private void writeUnfinishedBackupRestore(@Nullable StagedBackupRestore restoring)
+      throws IOException {
     to.writeByte(restoring == null ? 0 : 1);
     if (restoring != null) {
       writeUuid(restoring.requestId());

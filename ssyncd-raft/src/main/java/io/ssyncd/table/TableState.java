@@ -50,7 +50,7 @@ final class TableState {
    * The records received so far while a backup is being restored, or null if no restore is in
    * progress.
    */
-  @Nullable StagedRestore restoring;
+  @Nullable StagedBackupRestore restoring;
 
   /**
    * The numeric codes of the optional features, such as additional record kinds, that log entries
@@ -77,7 +77,7 @@ final class TableState {
           index, open.request(), () -> startLeadershipPeriod(index, open.ingester()));
     } else if (entry instanceof Entry.Command command) {
       return applyUnlessDuplicateRequest(
-          index, command.request(), () -> execute(command.operation()));
+          index, command.request(), () -> applyStartStopOrClearOperation(command.operation()));
     } else if (entry instanceof Entry.Restore restore) {
       return apply(index, restore);
     } else if (entry instanceof Entry.Purge purge) {
@@ -121,7 +121,7 @@ final class TableState {
 
   private Outcome apply(long index, Entry.Restore restore) {
     UUID request = restore.request();
-    StagedRestore staged = restoring;
+    StagedBackupRestore staged = restoring;
     boolean known = staged != null && staged.requestId().equals(request);
     if (requests.find(request) != null) {
       return Outcome.DUPLICATE;
@@ -131,7 +131,7 @@ final class TableState {
       if (known) {
         return Outcome.DUPLICATE;
       }
-      restoring = new StagedRestore(request, begin.savedAtMs());
+      restoring = new StagedBackupRestore(request, begin.savedAtMs());
       return Outcome.APPLIED;
     }
     if (!known || staged == null) {
@@ -141,7 +141,7 @@ final class TableState {
       return staged.addPart(part);
     }
     if (step instanceof Entry.RestoreStep.End end) {
-      if (!staged.isComplete(end)) {
+      if (!staged.matchesExpectedCountsAndDigest(end)) {
         return Outcome.GAP;
       }
       scopes = staged.mergeWithLiveRecords(scopes);
@@ -172,7 +172,7 @@ final class TableState {
     ingester = leaderName;
   }
 
-  private void execute(Entry.Operation operation) {
+  private void applyStartStopOrClearOperation(Entry.Operation operation) {
     if (operation instanceof Entry.Operation.StartFeed start) {
       startedFeeds.add(start.feed());
       stoppedFeeds.remove(start.feed());
@@ -204,7 +204,7 @@ final class TableState {
    * mismatch would persist after the state was repaired.
    */
   long digest() {
-    StagedRestore staged = restoring;
+    StagedBackupRestore staged = restoring;
     long sum = scopes.sumOfRecordHashes() + requests.sumOfRequestHashes() + metadataDigest();
     for (int form : forms) {
       StateMachine service = services.get(form);
@@ -212,7 +212,7 @@ final class TableState {
       byte[] encodedDigest = ByteBuffer.allocate(Long.BYTES).putLong(state).array();
       sum += TableDigest.hash(form, encodedDigest, encodedDigest.length);
     }
-    return staged == null ? sum : sum + staged.digest();
+    return staged == null ? sum : sum + staged.digestOfRequestAndStagedRecords();
   }
 
   private long metadataDigest() {

@@ -178,7 +178,7 @@ public final class LoopbackLog implements ReplicatedLog {
   }
 
   @Override
-  public boolean wasElectedAfterTimeout() {
+  public boolean wasElectedAfterElectionTimeout() {
     return electedAfterTimeout;
   }
 

@@ -29,7 +29,7 @@ class OwnFilesTest {
   }
 
   @Test
-  void restrictsDirectoryAndFilesToOwnerWithoutFollowingInnerSymlinks() throws IOException {
+  void makesDirectoryAndFilesOwnerOnlyButSkipsSymlinkedFiles() throws IOException {
     Path file = setMode("rw-rw-rw-", Files.createFile(directory.resolve("a")));
     Path script = setMode("rwxr-xr-x", Files.createFile(directory.resolve("b")));
     Path outside = setMode("rw-r--r--", Files.createFile(temporary.resolve("c")));
@@ -48,7 +48,7 @@ class OwnFilesTest {
    * daemons.
    */
   @Test
-  void leavesPermissionsOfSharedDirectoryUnchanged() throws IOException {
+  void keepsPermissionsOfDirectorySharedWithOtherPrograms() throws IOException {
     Path theirs = setMode("rwxr-xr-x", Files.createDirectory(directory.resolve("postgresql")));
     OwnFiles.close(directory);
     assertThat(mode(directory)).isEqualTo("rwxrwxrwx");
@@ -64,7 +64,7 @@ class OwnFilesTest {
   }
 
   @Test
-  void leavesPermissionsUnchangedIfAnotherUserOwnsAFile() throws IOException {
+  void keepsDirectoryPermissionsIfItContainsAnotherUsersFile() throws IOException {
     assumeTrue(
         Files.getAttribute(directory, "unix:uid").equals(0),
         "SKIPPED: only root can give files away");

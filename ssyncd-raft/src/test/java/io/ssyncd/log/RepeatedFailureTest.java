@@ -24,7 +24,7 @@ class RepeatedFailureTest {
   }
 
   @Test
-  void logsFailureImmediatelyAfterQuietPeriod() {
+  void logsFailureImmediatelyAfterAnHourWithoutFailures() {
     assertThat(recordFailureAt(Duration.ZERO)).isEqualTo(1);
     assertThat(recordFailureAt(Duration.ofHours(1))).isEqualTo(1);
   }

@@ -42,7 +42,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void anEntryIsAppliedByAllAtTheIndexThatIsAcknowledged() throws Exception {
+  void allMembersApplyEntryAtIndexReturnedToProposer() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Committed first = cluster.leader().propose("one");
       Committed second = cluster.followers().get(0).propose("two");

@@ -127,9 +127,10 @@ class ClusterReadinessTest {
           .extracting(Warning::fields)
           .containsExactly(
               Map.of("member", "b", "subject", "recent", "state", "not-ready", "impact", "outage"));
-      assertThat(cluster.node(name).checkTransfer("b").verdict()).isEqualTo(Verdict.REFUSE);
+      assertThat(cluster.node(name).checkLeadershipTransfer("b").verdict())
+          .isEqualTo(Verdict.REFUSE);
     }
-    assertThat(cluster.node("a").checkTransfer(null))
+    assertThat(cluster.node("a").checkLeadershipTransfer(null))
         .isEqualTo(new TransferCheck("c", Verdict.PROCEED, ""));
 
     cluster.endpoint("b", Feed.RECENT).readiness = Readiness.READY;
@@ -170,7 +171,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void handoverWaitsWhileStandbyHasManyUnwrittenSessions() throws Exception {
+  void handoverWaitsUntilStandbyWritesSessionBacklogToPound() throws Exception {
     start();
     CountDownLatch stalled = new CountDownLatch(1);
     cluster.farmEndpoint("b").gate = stalled;
@@ -181,11 +182,11 @@ class ClusterReadinessTest {
         FARM,
         reported -> reported.impact() == Impact.DELAY && reported.backlog() >= LARGE_SESSION_COUNT);
     assertThat(readinessSeenBy("a", "b").get(FARM).estimate()).isGreaterThan(Readiness.MAX_DELAY);
-    assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.WAIT);
+    assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.WAIT);
 
     stalled.countDown();
     awaitHealthy();
-    assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
+    assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
   }
 
   @Test
@@ -205,7 +206,8 @@ class ClusterReadinessTest {
     await()
         .atMost(AWAIT_TIMEOUT)
         .until(() -> readinessSeenBy("b", "b").get(FARM).impact() != Impact.OUTAGE);
-    assertThat(cluster.node("b").checkTransfer("b").verdict()).isNotEqualTo(Verdict.REFUSE);
+    assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict())
+        .isNotEqualTo(Verdict.REFUSE);
     awaitHealthy();
   }
 
@@ -249,7 +251,7 @@ class ClusterReadinessTest {
     awaitReadinessOnAllMembers(
         "c", FARM, reported -> reported.deliberate() && reported.backlog() == 1);
     awaitHealthy();
-    assertThat(cluster.node("c").checkTransfer("c").verdict()).isEqualTo(Verdict.PROCEED);
+    assertThat(cluster.node("c").checkLeadershipTransfer("c").verdict()).isEqualTo(Verdict.PROCEED);
   }
 
   @Test
@@ -261,7 +263,7 @@ class ClusterReadinessTest {
         "b",
         FARM,
         reported -> reported.deliberate() && reported.backlog() == LARGE_SESSION_COUNT + 1);
-    assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
+    assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
     awaitHealthy();
 
     cluster.node("a").execute(new Entry.Operation.StopFeed(F1)).get();
@@ -288,7 +290,7 @@ class ClusterReadinessTest {
     start();
     awaitReadinessOnAllMembers(
         "b", FARM, reported -> reported.deliberate() && reported.impact() == Impact.OUTAGE);
-    assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
+    assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
 
     for (String name : List.of("a", "c")) {
       cluster.farmEndpoint(name).unreachable = true;
@@ -320,14 +322,14 @@ class ClusterReadinessTest {
     start();
     cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;
     awaitReadinessOnAllMembers("b", "recent", NO_RULES::equals);
-    assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.REFUSE);
+    assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.REFUSE);
 
     await()
         .atMost(AWAIT_TIMEOUT)
         .until(
             () -> {
               cluster.farmEndpoint("b").putRecord(session("client", 1));
-              return cluster.node("b").checkTransfer("b").verdict() == Verdict.PROCEED;
+              return cluster.node("b").checkLeadershipTransfer("b").verdict() == Verdict.PROCEED;
             });
   }
 
@@ -339,7 +341,7 @@ class ClusterReadinessTest {
     awaitReadinessOnAllMembers(
         "b", FARM, reported -> reported.deliberate() && reported.impact() == Impact.OUTAGE);
 
-    assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.REFUSE);
+    assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.REFUSE);
   }
 
   @Test
@@ -351,6 +353,6 @@ class ClusterReadinessTest {
     addSessions();
 
     awaitReadinessOnAllMembers("c", FARM, reported -> reported.backlog() >= LARGE_SESSION_COUNT);
-    assertThat(readinessSeenBy("b", "b").state()).isEqualTo(Readiness.State.READY);
+    assertThat(readinessSeenBy("b", "b").worstProblemState()).isEqualTo(Readiness.State.READY);
   }
 }

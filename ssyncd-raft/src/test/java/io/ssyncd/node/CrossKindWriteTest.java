@@ -51,7 +51,7 @@ class CrossKindWriteTest extends PromotionFixture {
   }
 
   @Test
-  void reportsPoundSessionsAsNotCopiedIfXtRecentRestoreIsDisabled() throws Exception {
+  void reportsSessionsNotCopiedToXtRecentIfItsRestoreIsDisabled() throws Exception {
     cluster.order = List.of(Kind.HTTP);
     cluster.startAll();
     mirrorFarmIntoRecentTables("b");

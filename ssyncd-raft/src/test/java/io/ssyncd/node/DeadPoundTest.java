@@ -119,7 +119,7 @@ class DeadPoundTest {
    * other host takes the VIP until leadership moves.
    */
   @Test
-  void leaderInKeepalivedFaultStateHandsOverOnce() throws Exception {
+  void keepalivedFaultOnLeaderCausesOneHandoverWithoutFlapping() throws Exception {
     startWithStrictGate("a", "b");
     sendKeepalivedState("a", "BACKUP", 103);
     cluster.log.elect("a");
@@ -149,7 +149,7 @@ class DeadPoundTest {
    * another host has a higher priority.
    */
   @Test
-  void leaderWithVrrpPriorityOneHandsOverOnlyToHealthierFollower() throws Exception {
+  void leaderWithFailedKeepalivedCheckHandsOverOnlyToHealthierFollower() throws Exception {
     startWithStrictGate("a", "b");
     // Member b's low priority above comes from its own track file, which holds keepalived in FAULT.
     sendKeepalivedState("b", "BACKUP_PRIORITY", 1);

@@ -112,7 +112,7 @@ class DiffTest {
   }
 
   @Test
-  void rejectsInvalidArgumentsAndUnreachableMembers() throws Exception {
+  void diffFailsIfArgumentIsInvalidOrMemberIsUnreachable() throws Exception {
     SyncNode b = cluster.node("b");
     assertThatIllegalArgumentException().isThrownBy(() -> b.diff("a", "a", 1));
     assertThatIllegalArgumentException()

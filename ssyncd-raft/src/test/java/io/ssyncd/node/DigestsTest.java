@@ -50,7 +50,7 @@ class DigestsTest {
   }
 
   @Test
-  void anyMemberReportsEqualDigestsAtSameIndex() throws Exception {
+  void leaderAndFollowerBothReportThatStateDigestsMatch() throws Exception {
     cluster.digestEvery = Duration.ofDays(1);
     startLeaderWithTwoSessions();
     for (String name : new String[] {"a", "b"}) {
@@ -118,7 +118,7 @@ class DigestsTest {
   }
 
   @Test
-  void reportsUnreachableMemberAndComparesOthers() throws Exception {
+  void digestComparisonReportsUnreachableMemberAndChecksTheRest() throws Exception {
     startLeaderWithTwoSessions();
     cluster.log.isolate("c");
     DigestReport report = compare("a");
@@ -130,7 +130,7 @@ class DigestsTest {
   }
 
   @Test
-  void comparisonFailsWithoutQuorum() throws Exception {
+  void digestComparisonFailsWithoutQuorum() throws Exception {
     cluster.tuning = TestCluster.tuningWithShortCommandTimeout();
     startLeaderWithTwoSessions();
     cluster.log.isolate("b");

@@ -180,7 +180,7 @@ class FirstLeaderTest {
   /** During the network partition, two hosts hold the VIP. */
   @Test
   @Tag("long")
-  void vipHolderThatServedWithoutQuorumLeadsAfterPartitionHeals() throws Exception {
+  void vipHolderThatServedClientsDuringPartitionBecomesLeaderAfterwards() throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.log.refuseTransfers(true);
     cluster.startAll();

@@ -78,7 +78,7 @@ class FollowVipTest {
    * request failed and was retried only five seconds later.
    */
   @Test
-  void retriesFailedLeadershipRequestSoon() throws Exception {
+  void retriesFailedLeadershipTransferToVipHolderPromptly() throws Exception {
     cluster.tuning = TestCluster.tuning(Duration.ofMinutes(10));
     startWithNotifyFifos();
     cluster.log.elect("a");

@@ -165,7 +165,7 @@ class FollowerWritesTest {
    * minute later.
    */
   @Test
-  void refillsRecreatedRecentTableImmediately() throws Exception {
+  void standbyRefillsRecreatedXtRecentTableImmediately() throws Exception {
     startWithLeaderA();
     recentEndpoint("a").putRecord(entry("T", 1, 5));
     recentEndpoint("a").putRecord(entry("U", 1, 5));
@@ -237,7 +237,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void abortsRunningWriteWhenStandbyPoundReceivesTraffic() throws Exception {
+  void abortsStandbySyncWhenStandbyPoundReceivesTraffic() throws Exception {
     cluster.startAll();
     CountDownLatch gate = new CountDownLatch(1);
     cluster.farmEndpoint("b").midWriteGate = gate;
@@ -289,7 +289,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void electionInterruptsRunningStandbySync() throws Exception {
+  void standbyInterruptsItsRunningSyncWhenElectedLeader() throws Exception {
     cluster.startAll();
     // The latch above blocks b's write, like a Pound that never returns its session dump.
     cluster.farmEndpoint("b").gate = new CountDownLatch(1);
@@ -377,7 +377,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void standbyWarnsAndRewritesAllTablesAfterFailedWrite() throws Exception {
+  void standbyWarnsAndRewritesAllXtRecentTablesAfterFailedWrite() throws Exception {
     startWithLeaderA();
     recentEndpoint("a").putRecord(entry("T", 1, 5));
     awaitLocalRecordCount("b", Feed.RECENT, 1);

@@ -69,7 +69,7 @@ class HostClockTest {
   }
 
   @Test
-  void doesNotReportClockAsBehindIfSetBackMoreThanOneDay() {
+  void doesNotReportBackwardClockStepLargerThanOneDay() {
     wallOffsetMs -= 25 * HOUR;
     assertThat(clock.behindMillis()).isZero();
   }
@@ -97,7 +97,7 @@ class HostClockTest {
   }
 
   @Test
-  void clusterTimeFollowsPeerClocksWhileLocalClockIsWrongSinceStartup() {
+  void clusterTimeFollowsPeersIfLocalClockWasWrongAtStartup() {
     clock.setPeerClockOffsets(List.of(wallOffsetMs + HOUR, wallOffsetMs + HOUR));
     assertThat(clock.aheadOfClusterTimeMillis()).isEqualTo(-HOUR);
     assertThat(clock.wasSetForwardWithin(1000)).as("cluster time stepped forward").isTrue();
@@ -107,7 +107,7 @@ class HostClockTest {
   }
 
   @Test
-  void localClockErrorIsStableDespiteJitterInPeerClockMeasurements() {
+  void offsetFromClusterTimeIgnoresJitterInPeerMeasurements() {
     long rightMs = wallOffsetMs;
     wallOffsetMs += HOUR + 500;
     clock.setPeerClockOffsets(List.of(rightMs + 20, rightMs + 20));
@@ -121,9 +121,9 @@ class HostClockTest {
     for (int i = 0; i < 40; i++) {
       wallOffsetMs += 3_000;
       advance(1_000);
-      assertThat(clock.sumRecentForwardStepsMs(0)).isEqualTo(3_000);
+      assertThat(clock.sumRecentForwardClockStepsMs(0)).isEqualTo(3_000);
     }
-    assertThat(clock.sumRecentForwardStepsMs(1_000)).isEqualTo(6_000);
-    assertThat(clock.sumRecentForwardStepsMs(HOUR)).isEqualTo(120_000);
+    assertThat(clock.sumRecentForwardClockStepsMs(1_000)).isEqualTo(6_000);
+    assertThat(clock.sumRecentForwardClockStepsMs(HOUR)).isEqualTo(120_000);
   }
 }

@@ -116,7 +116,7 @@ class MissingSessionEventsTest {
   }
 
   @Test
-  void vipHolderWithoutSessionEventsStaysLeaderIfNoTrackFileIsUsed() throws Exception {
+  void vipHolderWithoutSessionEventsStaysLeaderWithoutKeepalivedTrackFile() throws Exception {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.vip = List.of(vip);
@@ -178,7 +178,7 @@ class MissingSessionEventsTest {
 
   /** Many installations start a standby's Pound only after the standby becomes the leader. */
   @Test
-  void allowsManualHandoverToMemberWithoutPoundIfNoTrackFileIsUsed() throws Exception {
+  void allowsManualHandoverDespiteStoppedPoundWithoutKeepalivedTrackFile() throws Exception {
     cluster = new TestCluster(directory, "a", "b");
     cluster.usesTrackFile = false;
     cluster.startAll();

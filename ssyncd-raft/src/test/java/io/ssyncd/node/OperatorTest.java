@@ -64,7 +64,7 @@ class OperatorTest {
   }
 
   @Test
-  void writeCommandFillsFollowersPoundAndReportsSessionCounts() throws Exception {
+  void manualRestoreFillsFollowersPoundAndReportsSessionCounts() throws Exception {
     startLeaderWithTwoSessions();
     WriteReport report = write("b", EnumSet.allOf(Kind.class), null);
     assertThat(report.result()).isEqualTo(Result.OK);
@@ -79,7 +79,7 @@ class OperatorTest {
   }
 
   @Test
-  void aDryRunWritesNothing() throws Exception {
+  void dryRunOfManualRestoreWritesNothingToPound() throws Exception {
     startLeaderWithTwoSessions();
     WriteReport report = write("b", new WriteRequest(Set.of(Kind.HTTP), null, true, false, false));
     assertThat(report.result()).isEqualTo(Result.OK);
@@ -89,7 +89,7 @@ class OperatorTest {
   }
 
   @Test
-  void manualWriteToActiveLeadersPoundRequiresForce() throws Exception {
+  void manualRestoreToActiveLeadersPoundRequiresForce() throws Exception {
     startLeaderWithTwoSessions();
     WriteReport refused = write("a", Set.of(Kind.HTTP), null);
     assertThat(refused.result()).isEqualTo(Result.NOT_WHILE_INGESTING);
@@ -106,7 +106,7 @@ class OperatorTest {
   }
 
   @Test
-  void writeCommandReportsPartialResultIfSomeRecordsFail() throws Exception {
+  void manualRestoreReportsPartialResultIfSomeRecordsFail() throws Exception {
     startLeaderWithTwoSessions();
     cluster.farmEndpoint("b").refusals = 1;
     assertThat(write("b", Set.of(Kind.HTTP), null).result()).isEqualTo(Result.PARTIAL);
@@ -118,7 +118,7 @@ class OperatorTest {
   }
 
   @Test
-  void rejectsWriteOfUnknownFarmOrTable() throws Exception {
+  void manualRestoreRejectsUnknownFarmOrTable() throws Exception {
     startLeaderWithTwoSessions();
     assertThat(write("b", Set.of(Kind.HTTP), Scope.farm("f9")).result()).isEqualTo(Result.REFUSED);
     assertThat(write("b", Set.of(Kind.RECENT), Scope.table("t")).errors().get(0))
@@ -128,7 +128,7 @@ class OperatorTest {
   }
 
   @Test
-  void manualRestoreWithoutQuorumRequiresOptInToStaleState() throws Exception {
+  void manualRestoreWithoutQuorumRequiresLastKnownOption() throws Exception {
     startLeaderWithTwoSessions();
     WriteRequest dryRun = new WriteRequest(Set.of(Kind.HTTP), null, true, true, false);
     await().atMost(AWAIT_TIMEOUT).until(() -> write("b", dryRun).stateAgeMs() < 60_000);
@@ -192,7 +192,7 @@ class OperatorTest {
   }
 
   @Test
-  void writeCommandReportsPartialResultIfLocalReplicaLacksLogEntries() throws Exception {
+  void manualRestoreReportsPartialResultIfReplicaLacksLogEntries() throws Exception {
     startLeaderWithTwoSessions();
     long held = cluster.node("b").table().appliedIndex();
     List.of("a", "c", "b").forEach(cluster::stop);
@@ -208,7 +208,7 @@ class OperatorTest {
   }
 
   @Test
-  void writeCommandStopsOnLeadershipLossAndReportsRecordsWritten() throws Exception {
+  void manualRestoreStopsOnLeadershipLossAndReportsRecordsWritten() throws Exception {
     startLeaderWithTwoSessions();
     CountDownLatch gate = new CountDownLatch(1);
     cluster.farmEndpoint("a").midWriteGate = gate;
@@ -232,7 +232,7 @@ class OperatorTest {
   }
 
   @Test
-  void newLeaderRestoresSessionsOnlyAfterRunningWriteCommandEnds() throws Exception {
+  void newLeaderWaitsForManualRestoreBeforeRestoringSessions() throws Exception {
     startLeaderWithTwoSessions();
     CountDownLatch gate = new CountDownLatch(1);
     cluster.farmEndpoint("b").gate = gate;
@@ -249,7 +249,7 @@ class OperatorTest {
   }
 
   @Test
-  void startedFarmIsOpenedOnAllMembersButReplicatedByLeader() throws Exception {
+  void farmStartedByOperatorOpensEverywhereButOnlyLeaderIngestsIt() throws Exception {
     startLeaderWithTwoSessions();
     cluster.node("b").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
     for (String name : List.of("a", "b", "c")) {
@@ -337,7 +337,7 @@ class OperatorTest {
   }
 
   @Test
-  void aCommandOnAClosedNodeFails() throws Exception {
+  void operatorCommandsFailAfterMemberHasStopped() throws Exception {
     startLeaderWithTwoSessions();
     SyncNode b = cluster.node("b");
     cluster.stop("b");

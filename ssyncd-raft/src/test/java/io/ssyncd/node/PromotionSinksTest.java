@@ -78,7 +78,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void quorumLossPausesReplicationEvenIfOneFarmIsNotYetRestored() throws Exception {
+  void quorumLossPausesReplicationWhileAnotherFarmAwaitsRestore() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();
@@ -111,7 +111,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void writesRecordKindsInConfiguredOrder() throws Exception {
+  void newLeaderRestoresRecordKindsInConfiguredOrder() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.RECENT, Kind.HTTP);
     CountDownLatch gate = new CountDownLatch(1);
@@ -128,7 +128,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void newLeaderReplicatesXtRecentEvenIfItsRestoreIsDisabled() throws Exception {
+  void newLeaderReplicatesXtRecentEvenIfConfiguredNotToRestoreIt() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.HTTP);
     cluster.startAll();
@@ -148,7 +148,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void warnsAboutSessionsPoundRejectedUntilOperatorClearsThem() throws Exception {
+  void clearCommandEndsWarningAboutSessionsThatPoundRejected() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").refusals = 2;
     cluster.electAndAwaitIngest("b");
@@ -183,7 +183,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void leaderLowersVrrpPriorityIfOutdatedPoundRejectsSessions() throws Exception {
+  void leaderLowersVrrpPriorityIfPoundWithStaleConfigRejectsSessions() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").refusals = 2;
     cluster.farmEndpoint("b").refusal = Reason.UNKNOWN_BACKEND;
@@ -202,7 +202,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void retriesWriteOnceAfterReadBackMismatch() throws Exception {
+  void retriesRestoreOnceIfSessionsReadBackFromPoundDiffer() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").mismatches.set(1);
     cluster.electAndAwaitIngest("b");

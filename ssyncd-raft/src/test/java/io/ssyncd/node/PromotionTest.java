@@ -46,7 +46,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void newLeadersNewerSessionsReplaceReplicatedOnes() throws Exception {
+  void newLeaderReplacesReplicatedSessionWithNewerLocalOne() throws Exception {
     startWithSessionsOnLeaderA(1);
     cluster.farmEndpoint("b").putRecord(session("k0", 9_000));
     cluster.farmEndpoint("b").putRecord(session("own", 9_000));
@@ -98,7 +98,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void reelectedLeaderReplicatesDespiteDelayedProposalFromEarlierTerm() throws Exception {
+  void reelectedLeaderReplicatesDespiteItsDelayedProposalFromEarlierTerm() throws Exception {
     cluster.startAll();
     cluster.log.holdProposals("a");
     cluster.log.elect("a");
@@ -320,7 +320,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderKeepsReplicatingIfUnexpectedBatchCommitsInItsName() throws Exception {
+  void leaderKeepsReplicatingIfBatchItNeverProposedCommits() throws Exception {
     startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.commit(
@@ -333,7 +333,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderResumesReplicatingIfFollowersLeadershipClaimCommits() throws Exception {
+  void leaderResumesReplicatingAfterFollowerAnnouncesItselfAsLeader() throws Exception {
     startWithSessionsOnLeaderA(1);
     cluster.log.commit(EntryCodec.encode(new Entry.Open("b", UUID.randomUUID())));
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("start") == 2);

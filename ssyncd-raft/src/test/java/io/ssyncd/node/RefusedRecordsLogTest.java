@@ -26,7 +26,7 @@ class RefusedRecordsLogTest extends PromotionFixture {
   }
 
   @Test
-  void logsRejectedSessionsAgainOnlyAfterRecoveryOrNewCause() throws Exception {
+  void logsRejectedSessionsAgainOnlyAfterSuccessfulWriteOrForNewReason() throws Exception {
     startWithSessionsOnLeaderA(3);
     try (CapturedLog log = CapturedLog.startCapturing(SinkHealth.class)) {
       writeOnB(2, Reason.UNKNOWN_BACKEND);

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class ScopeReportTest {
   @Test
-  void deduplicatesIdenticalExamples() {
+  void writeReportListsIdenticalRefusalMessagesOnce() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.farm("shop"));
     for (int i = 0; i < 50; i++) {
       tally.refused(Reason.NO_CONFIGURATION, "/etc/pound/shop.cfg does not exist");
@@ -24,7 +24,7 @@ class ScopeReportTest {
   }
 
   @Test
-  void limitsExamplesPerRefusalReason() {
+  void writeReportLimitsExampleMessagesPerRefusalReason() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.farm("shop"));
     for (int i = 0; i < 1_000; i++) {
       tally.refused(Reason.UNKNOWN_SERVICE, "session " + i);
@@ -37,7 +37,7 @@ class ScopeReportTest {
   }
 
   @Test
-  void dryRunListsLimitedNumberOfExamplesPerAction() {
+  void dryRunReportLimitsPlannedWritesAndRemovalsSeparately() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table("t"));
     for (int i = 0; i < 1_000; i++) {
       String address = "192.0.2." + i;
@@ -53,7 +53,7 @@ class ScopeReportTest {
   }
 
   @Test
-  void expiredRecordsAndThoseOfRemovedBackendsAreNotReportedMissing() {
+  void recordIsNotReportedMissingIfExpiredOrItsBackendWasRemoved() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.farm("shop"));
     for (Reason reason : Reason.values()) {
       tally.refused(reason, "one");
@@ -74,7 +74,7 @@ class ScopeReportTest {
   }
 
   @Test
-  void expiredRecordsDoNotCountAsRefused() {
+  void writeReportDoesNotCountExpiredRecordsAsRefused() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table("t"));
     tally.refused(Reason.EXPIRED, 3, "older than their time");
 

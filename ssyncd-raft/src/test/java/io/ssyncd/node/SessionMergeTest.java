@@ -112,7 +112,7 @@ class SessionMergeTest {
     until(() -> metric("b", "sessions_forwarded") == 1 && forwardQueueDepth("b") == 0);
     assertThat(cluster.farmEndpoint("a").orders)
         .last()
-        .matches(WriteOrder::mayTargetBeServingClients);
+        .matches(WriteOrder::mayProxyBeServingClients);
     assertThat(cluster.farmEndpoint("a").count("start"))
         .as("the source was not interrupted")
         .isEqualTo(1);
@@ -146,7 +146,7 @@ class SessionMergeTest {
   }
 
   @Test
-  void aSessionThatIsReportedAfterTheVipLeftIsStillForwarded() throws Exception {
+  void formerVipHolderForwardsSessionThatPoundReportsLate() throws Exception {
     long before = System.currentTimeMillis();
     startWithVipOnB();
     cluster.farmEndpoint("b").putRecord(session("first", before));
@@ -296,7 +296,7 @@ class SessionMergeTest {
     until(() -> replicatedSession("a", "old-key") == null);
     stalled.countDown();
 
-    until(() -> pound.orders.stream().filter(WriteOrder::mayTargetBeServingClients).count() == 2);
+    until(() -> pound.orders.stream().filter(WriteOrder::mayProxyBeServingClients).count() == 2);
     assertThat(pound.mergedRecords).containsExactly(first, moved);
   }
 
@@ -322,7 +322,7 @@ class SessionMergeTest {
   }
 
   @Test
-  void followerDoesNotRunSessionSourceThatSupportsOnlyLeaderMode() throws Exception {
+  void followerDoesNotStartSessionSourceThatLacksStandbySupport() throws Exception {
     cluster.hosts.get("b").prepare(F1).supportsStandby = false;
     cluster.startAll();
     cluster.electAndAwaitIngest("b");
@@ -345,7 +345,7 @@ class SessionMergeTest {
     until(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
     assertThat(cluster.farmEndpoint("b").orders)
         .last()
-        .matches(WriteOrder::mayTargetBeServingClients);
+        .matches(WriteOrder::mayProxyBeServingClients);
     assertThat(cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT)).isFalse();
   }
 }

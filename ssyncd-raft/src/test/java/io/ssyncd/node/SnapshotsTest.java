@@ -162,7 +162,7 @@ class SnapshotsTest {
   }
 
   @Test
-  void snapshotAboveTheRecordLimitIsRejectedBeforeAnyProposal() throws Exception {
+  void backupWithTooManyRecordsIsRejectedBeforeRestoreBegins() throws Exception {
     byte[] file = save("a");
     cluster.stop("c");
     cluster.limits = new NodeConfig.Limits(1, 1);
@@ -177,7 +177,7 @@ class SnapshotsTest {
   }
 
   @Test
-  void saveFailsWithoutAQuorum() throws Exception {
+  void savingBackupFailsWithoutQuorum() throws Exception {
     cluster.log.isolate("b");
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     assertThatExceptionOfType(LogUnavailableException.class)

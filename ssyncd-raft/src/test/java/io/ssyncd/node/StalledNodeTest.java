@@ -12,7 +12,7 @@ class StalledNodeTest extends PromotionFixture {
   private static final Duration STALL_THRESHOLD = Duration.ofMillis(300);
 
   @Test
-  void reportsHowLongTheNodeThreadHasBeenStalled() throws Exception {
+  void reportsHowLongTheEventLoopHasBeenStalled() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     await().atMost(AWAIT_TIMEOUT).until(() -> stalled().compareTo(STALL_THRESHOLD) < 0);

@@ -62,7 +62,7 @@ public class StrangersTest {
    * a missing one.
    */
   @Test
-  void stickyDirectoryProtectsOnlyExistingFiles() throws IOException {
+  void stickyBitOnDirectoryProtectsOnlyExistingFiles() throws IOException {
     Path file = Files.createFile(dir.resolve("f"));
     chmod(01777, dir);
     assertThat(permissionProblems(file)).isEmpty();
@@ -83,7 +83,7 @@ public class StrangersTest {
   }
 
   @Test
-  void reportsAnotherOwnerUnlessThatUserRunsTheDaemon() throws IOException {
+  void reportsFileOwnedByUserOtherThanRootOrDaemonUser() throws IOException {
     Path file = Files.createFile(dir.resolve("f"));
     chownToNobody(file, "uid");
     assertThat(permissionProblems(file))

@@ -35,7 +35,7 @@ class UnwrittenRecordsTest extends PromotionFixture {
   }
 
   @Test
-  void allMembersWarnWhileFarmWithSessionsHasReplicationStopped() throws Exception {
+  void allMembersWarnIfOperatorStopsReplicatingNonEmptyFarm() throws Exception {
     cluster.feeds = List.of(F1, F2);
     leadWithSession();
     assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isFalse();

@@ -20,7 +20,7 @@ class ConcurrentReadersTest {
   private static final Scope FARM = Scope.farm("f1");
 
   @Test
-  void readersSeeWholeBatchesOnly() throws Exception {
+  void concurrentReaderNeverSeesPartiallyAppliedBatch() throws Exception {
     SessionTableFixture rig = SessionTableFixture.withOpenEpoch();
     AtomicBoolean done = new AtomicBoolean();
     CountDownLatch reading = new CountDownLatch(1);

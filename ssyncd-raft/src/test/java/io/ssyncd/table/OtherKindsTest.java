@@ -136,7 +136,7 @@ class OtherKindsTest {
    * it to stay consistent.
    */
   @Test
-  void rejectsLogEntryWhoseHeaderOmitsItsCustomRecordKind() {
+  void rejectsLogEntryThatUsesRecordKindNotDeclaredInHeader() {
     byte[] clear =
         EntryCodec.encode(
             new Entry.Command(new UUID(1, 2), new Entry.Operation.Clear(Kind.CUSTOM, null)));

@@ -162,7 +162,7 @@ class RestoreTest {
   }
 
   @Test
-  void pendingRestoreIsIncludedInDigestAndSnapshots() throws Exception {
+  void digestAndSnapshotIncludeUnfinishedBackupRestore() throws Exception {
     String before = fixture.table.digest();
     applyStep(new RestoreStep.Begin(SAVED));
     String begun = fixture.table.digest();

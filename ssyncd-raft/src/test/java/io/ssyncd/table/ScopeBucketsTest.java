@@ -64,7 +64,7 @@ class ScopeBucketsTest {
   }
 
   @Test
-  void digestOfSingleBucketEqualsDigestOfWholeFarm() {
+  void bucketDigestEqualsFarmDigestIfFarmHasOneBucket() {
     ScopeRecordStore table =
         new ScopeRecordStore(F1, ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES));
     sessions(300).forEach(table::put);

@@ -265,7 +265,7 @@ class SessionTableTest {
   }
 
   @Test
-  void listenersAreNotifiedOfEveryEntry() {
+  void listenersAreNotifiedEvenOfDuplicateAndMalformedLogEntries() {
     List<String> notifications = new ArrayList<>();
     table.onApplied((at, entry, outcome) -> notifications.add(at + " " + entry + " " + outcome));
     table.onApplied(

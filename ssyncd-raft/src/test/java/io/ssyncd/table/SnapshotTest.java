@@ -126,7 +126,7 @@ class SnapshotTest {
   }
 
   @Test
-  void restoringASnapshotNotifiesListenersAndWaiters() throws Exception {
+  void restoringSnapshotNotifiesListenersAndCompletesAwaitApplied() throws Exception {
     SessionTable read = new SessionTable();
     List<Long> restored = new ArrayList<>();
     read.onApplied(
@@ -181,7 +181,7 @@ class SnapshotTest {
   }
 
   @Test
-  void digestDetectsCorruptRecordsWithAValidChecksum() {
+  void digestDetectsCorruptRecordEvenIfSnapshotChecksumMatches() {
     byte[] snapshot = fixture.snapshot();
     int lastByteOfARecord = snapshot.length - CRC_BYTES - 8 - 1;
     snapshot[lastByteOfARecord] ^= 1;

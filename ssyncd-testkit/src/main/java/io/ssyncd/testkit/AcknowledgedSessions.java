@@ -59,7 +59,7 @@ public final class AcknowledgedSessions implements AutoCloseable {
    * Returns the {@link System#nanoTime} at which the first key with the prefix was seen, or empty
    * if there is none.
    */
-  public OptionalLong nanoTimeOfFirstKeyWithPrefix(String keyPrefix) {
+  public OptionalLong firstAckNanoTimeForKeyPrefix(String keyPrefix) {
     return firstSeen.entrySet().stream()
         .filter(seen -> seen.getKey().startsWith(keyPrefix))
         .mapToLong(Map.Entry::getValue)

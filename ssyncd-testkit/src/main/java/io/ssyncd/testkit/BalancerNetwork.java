@@ -118,16 +118,17 @@ public final class BalancerNetwork implements AutoCloseable {
   /** Drops all packets from the sender to the receiver. The opposite direction is unaffected. */
   public void dropPackets(DaemonMember sender, DaemonMember receiver)
       throws IOException, InterruptedException {
-    changeDropRule("-A", sender, receiver);
+    addOrDeleteDropRule("-A", sender, receiver);
   }
 
   /** Undoes {@link #dropPackets}. */
   public void stopDroppingPackets(DaemonMember sender, DaemonMember receiver)
       throws IOException, InterruptedException {
-    changeDropRule("-D", sender, receiver);
+    addOrDeleteDropRule("-D", sender, receiver);
   }
 
-  private void changeDropRule(String iptablesOperation, DaemonMember sender, DaemonMember receiver)
+  private void addOrDeleteDropRule(
+      String iptablesOperation, DaemonMember sender, DaemonMember receiver)
       throws IOException, InterruptedException {
     String from = sender.host().address();
     namespaceOf(receiver)

@@ -91,7 +91,7 @@ public final class ClientNetwork implements AutoCloseable {
   }
 
   /** Returns the balancer's network namespace, in which tests create their kernel tables. */
-  public NetworkNamespace balancer() {
+  public NetworkNamespace balancerNamespace() {
     return balancer;
   }
 
@@ -117,7 +117,7 @@ public final class ClientNetwork implements AutoCloseable {
    *
    * @param directory the directory in which the script is created
    */
-  public Path writeScriptToRunConntrackOnBalancer(Path directory) throws IOException {
+  public Path writeConntrackWrapperScript(Path directory) throws IOException {
     Path script = directory.resolve("conntrack-of-" + balancer.name());
     Files.writeString(
         script, "#!/bin/sh\nexec ip netns exec " + balancer.name() + " conntrack \"$@\"\n");

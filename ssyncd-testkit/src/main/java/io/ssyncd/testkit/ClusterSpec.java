@@ -62,7 +62,7 @@ public final class ClusterSpec {
   /**
    * Sets the members listed in one member's configuration file. By default all members are listed.
    */
-  public ClusterSpec setMembersListedInConfigFile(
+  public ClusterSpec overrideMemberListInConfigOf(
       String memberToConfigure, String... listedMembers) {
     configuredMembers.put(memberToConfigure, List.of(listedMembers));
     return this;
@@ -123,7 +123,7 @@ public final class ClusterSpec {
    * Gives each member a wall clock that {@link DaemonCluster#shiftClock} can shift. Check {@link
    * DaemonCluster#movableClocksUnavailableReason} first.
    */
-  public ClusterSpec enableShiftableWallClocks() {
+  public ClusterSpec enableMovableClocks() {
     movableClocks = true;
     return this;
   }

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A test cluster of daemon processes. When a wait times out, the error shows each member's status
- * and the end of its log. Not thread-safe, except for {@link #describeAll}.
+ * and the end of its log. Not thread-safe, except for {@link #describeAllClustersInJvm}.
  */
 public final class DaemonCluster implements AutoCloseable {
   /**
@@ -93,7 +93,7 @@ public final class DaemonCluster implements AutoCloseable {
 
   private static void makeCertificates(ClusterSpec spec) {
     List<String> command = new ArrayList<>();
-    command.add(Distribution.currentBuild().ssyncdPath().toString());
+    command.add(UnpackedDistribution.currentBuild().ssyncdPath().toString());
     command.addAll(List.of("tls", "init", "--cluster", "test"));
     command.addAll(List.of("--dir", MemberFiles.certificateDirectory(spec).toString()));
     spec.names.forEach(name -> command.addAll(List.of("--member", name)));
@@ -104,7 +104,7 @@ public final class DaemonCluster implements AutoCloseable {
    * Returns the status and logs of every cluster in this JVM whose files still exist. Closed
    * clusters are included, because a failing test may already have closed its cluster.
    */
-  public static String describeAll() {
+  public static String describeAllClustersInJvm() {
     ALL_CLUSTERS.removeIf(cluster -> !cluster.allMemberDirectoriesExist());
     return ALL_CLUSTERS.stream().map(DaemonCluster::describe).collect(Collectors.joining());
   }
@@ -161,7 +161,7 @@ public final class DaemonCluster implements AutoCloseable {
 
   /**
    * Shifts the wall clock of a member's running daemon and Pounds forward or backward. The cluster
-   * must have been built with {@link ClusterSpec#enableShiftableWallClocks}.
+   * must have been built with {@link ClusterSpec#enableMovableClocks}.
    */
   public void shiftClock(DaemonMember member, Duration by) {
     member.clock().shift(by);
@@ -174,7 +174,7 @@ public final class DaemonCluster implements AutoCloseable {
    * <p>A Pound can stop sending events when its daemon is killed, and resumes only after a restart.
    * If that has happened on every member, the test could not replicate any new session.
    */
-  public void restartPoundIfAllStoppedSendingEvents(DaemonMember killedMember) {
+  public void restartPoundIfNoPoundSendsSessionEvents(DaemonMember killedMember) {
     killedMember
         .pounds()
         .forEach(
@@ -236,8 +236,7 @@ public final class DaemonCluster implements AutoCloseable {
   /** Waits until all running members have the same applied index, record counts and digest. */
   public JsonNode awaitConvergence() {
     return await(
-        "equal counts and digests at one index",
-        () -> firstStatusIfAllMembersHaveSameState(statuses()));
+        "equal counts and digests at one index", () -> firstStatusIfMembersConverged(statuses()));
   }
 
   /**
@@ -256,13 +255,13 @@ public final class DaemonCluster implements AutoCloseable {
     return await(
         count + " records of " + recordKind + " " + farmTableOrMap + " in all equal tables",
         () ->
-            firstStatusIfAllMembersHaveSameState(statuses())
+            firstStatusIfMembersConverged(statuses())
                 .filter(
                     s ->
                         s.path("sessions").path(recordKind).path(farmTableOrMap).asInt() == count));
   }
 
-  private Optional<JsonNode> firstStatusIfAllMembersHaveSameState(List<JsonNode> statuses) {
+  private Optional<JsonNode> firstStatusIfMembersConverged(List<JsonNode> statuses) {
     boolean all = statuses.size() == runningMembers().size() && !statuses.isEmpty();
     long different =
         statuses.stream()

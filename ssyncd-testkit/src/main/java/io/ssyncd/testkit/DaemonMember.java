@@ -27,7 +27,7 @@ public final class DaemonMember implements AutoCloseable {
   private final Map<String, MemberPound> pounds;
   private final Optional<MovableClock> clock;
   private @Nullable DaemonProcess daemon;
-  private @Nullable Distribution installed;
+  private @Nullable UnpackedDistribution installed;
   private boolean suspended;
 
   DaemonMember(
@@ -112,12 +112,12 @@ public final class DaemonMember implements AutoCloseable {
    * Selects the ssyncd distribution for this member; the default is the current build. It applies
    * to ssyncdctl immediately and to the daemon from its next start.
    */
-  public void useDistribution(Distribution distribution) {
+  public void setInstalledDistribution(UnpackedDistribution distribution) {
     installed = distribution;
   }
 
-  private Distribution installedDistribution() {
-    return installed == null ? Distribution.currentBuild() : installed;
+  private UnpackedDistribution installedDistribution() {
+    return installed == null ? UnpackedDistribution.currentBuild() : installed;
   }
 
   /** Starts the member's daemon without waiting for it to become ready. */

@@ -43,12 +43,12 @@ public final class DaemonProcess implements AutoCloseable {
    */
   public static DaemonProcess start(
       List<String> commandPrefix, Path config, Map<String, String> environment, Path log) {
-    return start(Distribution.currentBuild(), commandPrefix, config, environment, log);
+    return start(UnpackedDistribution.currentBuild(), commandPrefix, config, environment, log);
   }
 
   /** Starts a daemon from the given distribution, such as an older release. */
   public static DaemonProcess start(
-      Distribution distribution,
+      UnpackedDistribution distribution,
       List<String> commandPrefix,
       Path config,
       Map<String, String> environment,

@@ -120,8 +120,8 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
       addTestCase("nothing-changed", services, all -> all, PoundsToRestart.UNTOUCHED);
       addTestCase("touched", services, all -> all, PoundsToRestart.NOBODY);
       addTestCase(
-          "changed-not-restarted", services, this::prependNewService, PoundsToRestart.NOBODY);
-      addTestCase("service-first", services, this::prependNewService, PoundsToRestart.STANDBYS);
+          "changed-not-restarted", services, this::prependApiService, PoundsToRestart.NOBODY);
+      addTestCase("service-first", services, this::prependApiService, PoundsToRestart.STANDBYS);
       addTestCase(
           "services-swapped", services, TestCaseBuilder::reversedCopy, PoundsToRestart.STANDBYS);
       addTestCase(
@@ -156,7 +156,7 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
                   GLOBAL_SERVICE_FIRST_HOST,
                   1));
       addTestCase(
-          "global-service", services, global, this::prependNewService, PoundsToRestart.STANDBYS);
+          "global-service", services, global, this::prependApiService, PoundsToRestart.STANDBYS);
     }
 
     private void addTestCase(
@@ -168,16 +168,16 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
     }
 
     private void addTestCase(
-        String name,
+        String testCaseName,
         List<Service> initialServices,
         List<Service> globalServices,
         UnaryOperator<List<Service>> change,
         PoundsToRestart poundsToRestart) {
       all.add(
           new FarmChange(
-              name,
-              createFarm(name, initialServices, globalServices),
-              createFarm(name, change.apply(initialServices), globalServices),
+              testCaseName,
+              createFarm(testCaseName, initialServices, globalServices),
+              createFarm(testCaseName, change.apply(initialServices), globalServices),
               poundsToRestart));
     }
 
@@ -189,25 +189,25 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
     /**
      * Returns one service for each session type under test.
      *
-     * @param backendAddressIncrement 1 gives each backend its own address; 0 makes backends differ
-     *     only by port
+     * @param addressStepBetweenBackends 1 gives each backend its own address; 0 makes backends
+     *     differ only by port
      */
-    private List<Service> createServicePerSessionType(int backendAddressIncrement) {
+    private List<Service> createServicePerSessionType(int addressStepBetweenBackends) {
       return List.of(
-          createService("cookie", SimulatorSessionType.COOKIE, 0, backendAddressIncrement),
-          createService("url", SimulatorSessionType.URL, 10, backendAddressIncrement),
-          createService("address", SimulatorSessionType.IP, 20, backendAddressIncrement),
-          createService("header", SimulatorSessionType.HEADER, 30, backendAddressIncrement),
-          createService("basic", SimulatorSessionType.BASIC, 40, backendAddressIncrement));
+          createService("cookie", SimulatorSessionType.COOKIE, 0, addressStepBetweenBackends),
+          createService("url", SimulatorSessionType.URL, 10, addressStepBetweenBackends),
+          createService("address", SimulatorSessionType.IP, 20, addressStepBetweenBackends),
+          createService("header", SimulatorSessionType.HEADER, 30, addressStepBetweenBackends),
+          createService("basic", SimulatorSessionType.BASIC, 40, addressStepBetweenBackends));
     }
 
     private Service createService(
         String name,
         SimulatorSessionType type,
         int backendPortOffset,
-        int backendAddressIncrement) {
+        int addressStepBetweenBackends) {
       return createService(
-          name, type, backendPortOffset, FIRST_BACKEND_HOST, backendAddressIncrement);
+          name, type, backendPortOffset, FIRST_BACKEND_HOST, addressStepBetweenBackends);
     }
 
     private Service createService(
@@ -215,12 +215,12 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
         SimulatorSessionType type,
         int backendPortOffset,
         int lastOctetOfFirstBackend,
-        int backendAddressIncrement) {
+        int addressStepBetweenBackends) {
       List<Backend> backends = new ArrayList<>();
       for (int b = 0; b < BACKENDS; b++) {
         backends.add(
             createBackend(
-                lastOctetOfFirstBackend + b * backendAddressIncrement, backendPortOffset + b));
+                lastOctetOfFirstBackend + b * addressStepBetweenBackends, backendPortOffset + b));
       }
       String id = type.requiresIdDirective() ? "client" : "";
       return new Service(name, type, id, TTL_SECONDS, backends, null, "/" + name + "/");
@@ -230,14 +230,14 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
       return Backend.of(network + lastAddressOctet, FIRST_BACKEND_PORT + portOffset);
     }
 
-    private List<Service> prependNewService(List<Service> services) {
+    private List<Service> prependApiService(List<Service> services) {
       List<Service> more = new ArrayList<>(services);
       more.add(0, createService("api", SimulatorSessionType.HEADER, ADDED_SERVICE_PORT_OFFSET, 1));
       return more;
     }
 
     private List<Service> prependServiceAndBackend(List<Service> services) {
-      return prependNewService(changeBackendsOfEachService(services, this::prependBackend));
+      return prependApiService(changeBackendsOfEachService(services, this::prependBackend));
     }
 
     private List<Backend> prependBackend(List<Backend> backends) {

@@ -59,7 +59,7 @@ public final class KeepalivedExample {
    * Configures the daemons to monitor the VIP and read keepalived's notify FIFO. Set the member
    * names first.
    */
-  public static void configureVipTracking(ClusterSpec spec) throws IOException {
+  public static void configureDaemonsToMonitorVip(ClusterSpec spec) throws IOException {
     spec.addConfigLine("promotion.vip = [\"" + VIP + "\"]");
     for (String name : spec.names) {
       Path directory = spec.directory.resolve(name);
@@ -84,7 +84,7 @@ public final class KeepalivedExample {
    * under it. If the member's Pound simulator is started with this path, keepalived can tell it
    * apart from other Java processes.
    */
-  public static Path createJavaLinkForPoundSimulator(DaemonMember member) throws IOException {
+  public static Path createUniqueJavaPathForPoundSimulator(DaemonMember member) throws IOException {
     return createJavaHomeLink(Path.of(member.directory() + "-pound")).resolve("bin/java");
   }
 
@@ -114,18 +114,18 @@ public final class KeepalivedExample {
             "vrrp_notify_fifo " + notifyFifoPath(directory));
     text =
         replaceOrThrowIfAbsent(
-            text, " process ssyncd\n", formatTrackProcessConfig(directory + "-java"));
+            text, " process ssyncd\n", formatVrrpTrackProcessLines(directory + "-java"));
     if (text.contains(" process pound\n")) {
       text =
           replaceOrThrowIfAbsent(
-              text, " process pound\n", formatTrackProcessConfig(directory + "-pound"));
+              text, " process pound\n", formatVrrpTrackProcessLines(directory + "-pound"));
     }
     if (text.contains("track_file {")) {
       text =
           replaceOrThrowIfAbsent(
               text, "file \"/run/ssyncd/ready\"", "file \"" + member.keepalivedTrackFile() + "\"");
     }
-    return installHeartbeatCheckScript(
+    return installSsyncdAliveScriptAndUpdateConfig(
         text.replace("/run/ssyncd/ready.alive", member.keepalivedTrackFile() + ".alive")
             .replace("/run/ssyncd/keepalived.fifo.alive", member.keepalivedTrackFile() + ".alive"),
         directory);
@@ -147,12 +147,14 @@ public final class KeepalivedExample {
    * Copies the distribution's {@code ssyncd-alive} check script into the directory, and returns the
    * keepalived configuration changed to run that copy.
    */
-  public static String installHeartbeatCheckScript(String keepalivedConfig, Path directory) {
+  public static String installSsyncdAliveScriptAndUpdateConfig(
+      String keepalivedConfig, Path directory) {
     String installed = "script \"/etc/keepalived/ssyncd-alive ";
     if (!keepalivedConfig.contains(installed)) {
       return keepalivedConfig;
     }
-    Path shipped = Distribution.currentBuild().home().resolve("deploy/keepalived/ssyncd-alive");
+    Path shipped =
+        UnpackedDistribution.currentBuild().home().resolve("deploy/keepalived/ssyncd-alive");
     Path copy = directory.toAbsolutePath().resolve("ssyncd-alive");
     try {
       if (!Files.exists(copy)) {
@@ -166,7 +168,7 @@ public final class KeepalivedExample {
     return keepalivedConfig.replace(installed, "script \"" + copy + " ");
   }
 
-  private static String formatTrackProcessConfig(String javaHome) {
+  private static String formatVrrpTrackProcessLines(String javaHome) {
     return " process \"" + javaHome + "/bin/java\"\n    full_command\n";
   }
 

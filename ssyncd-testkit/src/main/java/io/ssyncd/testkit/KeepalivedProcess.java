@@ -113,13 +113,14 @@ public final class KeepalivedProcess implements AutoCloseable {
 
   /** Makes keepalived reload its configuration (SIGHUP). */
   public void reload() {
-    ExternalCommand.run(List.of("kill", "-HUP", Long.toString(requireStartedProcess().pid())))
+    ExternalCommand.run(
+            List.of("kill", "-HUP", Long.toString(processOrThrowIfNeverStarted().pid())))
         .assertSuccess();
   }
 
   /** Returns the pids of keepalived and its VRRP child, excluding short-lived check scripts. */
   public List<Long> pids() {
-    ProcessHandle parent = requireStartedProcess().toHandle();
+    ProcessHandle parent = processOrThrowIfNeverStarted().toHandle();
     return Stream.concat(Stream.of(parent), parent.children())
         .filter(each -> each.info().command().equals(parent.info().command()))
         .map(ProcessHandle::pid)
@@ -130,7 +131,7 @@ public final class KeepalivedProcess implements AutoCloseable {
    * Sends SIGKILL to keepalived and its children, and waits for it to exit. The VIP stays assigned.
    */
   public void kill() {
-    Process parent = requireStartedProcess();
+    Process parent = processOrThrowIfNeverStarted();
     // List keepalived's child processes now, but kill the parent before them, because the parent
     // would restart a killed child.
     List<ProcessHandle> children = parent.descendants().toList();
@@ -141,7 +142,7 @@ public final class KeepalivedProcess implements AutoCloseable {
 
   /** Stops keepalived with SIGTERM, which makes it release the VIP. */
   public void stop() {
-    Process parent = requireStartedProcess();
+    Process parent = processOrThrowIfNeverStarted();
     parent.destroy();
     awaitExit(parent);
   }
@@ -170,7 +171,7 @@ public final class KeepalivedProcess implements AutoCloseable {
     return directory.resolve("keepalived.log");
   }
 
-  private Process requireStartedProcess() {
+  private Process processOrThrowIfNeverStarted() {
     if (process == null) {
       throw new IllegalStateException("keepalived was never started in " + namespace.name());
     }

@@ -156,7 +156,7 @@ public final class L4Farm implements AutoCloseable {
    *
    * @return for each client, the last component of the address of the backend that responded
    */
-  public Map<String, String> queryBackendOfEachClient(List<String> clientAddresses)
+  public Map<String, String> connectEachClientAndReturnBackends(List<String> clientAddresses)
       throws IOException {
     Process clientProcess = processes.get(1);
     BufferedWriter requests = clientProcess.outputWriter(StandardCharsets.US_ASCII);

@@ -59,16 +59,16 @@ final class L4Hosts {
   /** Runs the backends or the clients, depending on the first argument. */
   public static void main(String... args) throws IOException {
     if (args[0].equals(BACKENDS)) {
-      runBackends();
+      serveBackendConnectionsForever();
     } else {
-      runClients();
+      connectForEachAddressPairOnStdin();
     }
   }
 
   /**
    * Responds to each connection with the last component of the local address on which it arrived.
    */
-  private static void runBackends() throws IOException {
+  private static void serveBackendConnectionsForever() throws IOException {
     try (ServerSocket server = new ServerSocket(BACKEND_PORT, BACKLOG)) {
       System.out.println(READY);
       while (true) {
@@ -85,17 +85,18 @@ final class L4Hosts {
    * Reads {@code CLIENT SERVER} address pairs from standard input, connects for each pair, and
    * prints the response or the error.
    */
-  private static void runClients() throws IOException {
+  private static void connectForEachAddressPairOnStdin() throws IOException {
     BufferedReader requests =
         new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII));
     System.out.println(READY);
     for (String line = requests.readLine(); line != null; line = requests.readLine()) {
       String[] request = line.split(" ");
-      System.out.println(queryServer(request[0], request[1]));
+      System.out.println(connectAndReturnResponseOrError(request[0], request[1]));
     }
   }
 
-  private static String queryServer(String clientAddress, String serverAddress) {
+  private static String connectAndReturnResponseOrError(
+      String clientAddress, String serverAddress) {
     try (Socket socket = new Socket()) {
       socket.setSoTimeout(TIMEOUT_MS);
       socket.bind(new InetSocketAddress(InetAddress.getByName(clientAddress), 0));

@@ -144,8 +144,8 @@ public final class LegacyBackupSimulator implements AutoCloseable {
     }
   }
 
-  private static String readLengthPrefixedString(ByteBuffer in, int bytesBeyondDeclaredLength) {
-    byte[] bytes = new byte[(in.get() & 0xff) + bytesBeyondDeclaredLength];
+  private static String readLengthPrefixedString(ByteBuffer in, int bytesNotCountedInPrefix) {
+    byte[] bytes = new byte[(in.get() & 0xff) + bytesNotCountedInPrefix];
     in.get(bytes);
     return new String(bytes, StandardCharsets.ISO_8859_1);
   }

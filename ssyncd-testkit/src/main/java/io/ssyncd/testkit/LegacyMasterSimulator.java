@@ -68,7 +68,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
   }
 
   /** Returns the total number of hello frames (full dump requests) received from backups. */
-  public synchronized int receivedHelloFrameCount() {
+  public synchronized int receivedDumpRequestCount() {
     return hellos;
   }
 
@@ -120,7 +120,8 @@ public final class LegacyMasterSimulator implements AutoCloseable {
       long lastAccessSeconds) {
     byte[] add =
         sessionFrame(2, farm, listener, service, backend, key, backendIp, lastAccessSeconds);
-    boolean isNew = sessions.put(sessionMapKey(farm, listener, service, key), add) == null;
+    boolean isNew =
+        sessions.put(formatSortableSessionId(farm, listener, service, key), add) == null;
     broadcast(
         isNew
             ? add
@@ -131,7 +132,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
   /** Deletes a session and sends the deletion to all backups. */
   public synchronized LegacyMasterSimulator deleteSession(
       String farm, int listener, int service, String key) {
-    if (sessions.remove(sessionMapKey(farm, listener, service, key)) != null) {
+    if (sessions.remove(formatSortableSessionId(farm, listener, service, key)) != null) {
       broadcast(sessionFrame(3, farm, listener, service, 0, key, null, 0));
     }
     return this;
@@ -143,7 +144,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
    */
   public synchronized LegacyMasterSimulator clearFarmSessions(String farm) {
     sessions.keySet().removeIf(mapKey -> mapKey.startsWith(farm + "\0"));
-    broadcast(clearFrame(farm));
+    broadcast(encodeClearFarmFrame(farm));
     return this;
   }
 
@@ -250,7 +251,8 @@ public final class LegacyMasterSimulator implements AutoCloseable {
     }
   }
 
-  private static String sessionMapKey(String farm, int listener, int service, String key) {
+  private static String formatSortableSessionId(
+      String farm, int listener, int service, String key) {
     return "%s\0%010d\0%010d\0%s".formatted(farm, listener, service, key);
   }
 
@@ -258,7 +260,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
    * Builds a CLEAR frame, which makes a backup delete all of the farm's sessions. The C++ ssyncd
    * sends garbage in the frame's ID fields, so those bytes are copied from captured traffic.
    */
-  private static byte[] clearFrame(String farm) {
+  private static byte[] encodeClearFarmFrame(String farm) {
     byte[] captured = Arrays.copyOf(ProtocolCaptures.readCapture("51"), 22);
     FrameBuilder frame = new FrameBuilder(6).appendByte(0).appendLengthPrefixed(farm);
     frame.appendBytes(Arrays.copyOfRange(captured, 9, 22));
@@ -345,8 +347,8 @@ public final class LegacyMasterSimulator implements AutoCloseable {
      * Appends a listener, service or backend ID as a 32-bit little-endian number. Only the ID's
      * lowest byte is kept, to reproduce a bug of the legacy C++ ssyncd.
      */
-    FrameBuilder appendIdTruncatedToLowByte(int id) {
-      return appendByte(id).appendByte(0).appendByte(0).appendByte(0);
+    FrameBuilder appendIdTruncatedToLowByte(int listenerServiceOrBackendId) {
+      return appendByte(listenerServiceOrBackendId).appendByte(0).appendByte(0).appendByte(0);
     }
 
     FrameBuilder appendLittleEndianLong(long value) {

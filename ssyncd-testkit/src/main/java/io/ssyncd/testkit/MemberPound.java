@@ -41,7 +41,7 @@ public final class MemberPound implements AutoCloseable {
       } else if (process.isAlive()) {
         throw new IllegalStateException("the Pound of " + farm.name() + " runs");
       } else {
-        process.restart();
+        process.restartWorker();
       }
       return this;
     } catch (IOException e) {
@@ -82,7 +82,7 @@ public final class MemberPound implements AutoCloseable {
    * Simulates requests with the session keys {@code PREFIX0}, {@code PREFIX1} and so on, spread
    * over the services.
    */
-  public void generateTraffic(String prefix, int count) {
+  public void simulateClientRequests(String prefix, int count) {
     runSimulatorCommand("traffic " + count + " " + prefix);
   }
 

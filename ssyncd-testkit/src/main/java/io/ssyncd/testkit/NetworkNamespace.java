@@ -36,7 +36,7 @@ public final class NetworkNamespace implements AutoCloseable {
   /** Creates a network namespace and brings its loopback interface up. */
   public static NetworkNamespace create() throws IOException, InterruptedException {
     String name = "ssyncd" + ProcessHandle.current().pid() + "-" + NUMBERS.incrementAndGet();
-    runOnHost(List.of("ip", "netns", "add", name));
+    runOutsideNamespace(List.of("ip", "netns", "add", name));
     try {
       Process holder =
           new ProcessBuilder("ip", "netns", "exec", name, "cat").redirectErrorStream(true).start();
@@ -45,7 +45,7 @@ public final class NetworkNamespace implements AutoCloseable {
       created.run("ip", "link", "set", "lo", "up");
       return created;
     } catch (IOException | InterruptedException | RuntimeException e) {
-      runOnHost(List.of("ip", "netns", "del", name));
+      runOutsideNamespace(List.of("ip", "netns", "del", name));
       throw e;
     }
   }
@@ -83,8 +83,9 @@ public final class NetworkNamespace implements AutoCloseable {
    * @param tmp the directory to mount; it hides the rest of the host's /tmp
    * @return the command prefix that enters the namespace, as for {@link Host#commandPrefix}
    */
-  public List<String> mountPrivateTmp(Path tmp) throws IOException, InterruptedException {
-    return mountPrivateDirectory(tmp, Path.of("/tmp"));
+  public List<String> mountTmpAndReturnCommandPrefix(Path tmp)
+      throws IOException, InterruptedException {
+    return bindMountAndReturnCommandPrefix(tmp, Path.of("/tmp"));
   }
 
   /**
@@ -93,12 +94,12 @@ public final class NetworkNamespace implements AutoCloseable {
    *
    * @return the command prefix that enters the namespace, as for {@link Host#commandPrefix}
    */
-  public List<String> mountPrivateDirectory(Path directory, Path mountPoint)
+  public List<String> bindMountAndReturnCommandPrefix(Path directory, Path mountPoint)
       throws IOException, InterruptedException {
     List<String> enter = List.of("nsenter", "-t", Long.toString(pid()), "-n", "-m", "--");
     List<String> mount = new ArrayList<>(enter);
     mount.addAll(List.of("mount", "--bind", directory.toString(), mountPoint.toString()));
-    runOnHost(mount);
+    runOutsideNamespace(mount);
     return enter;
   }
 
@@ -112,15 +113,15 @@ public final class NetworkNamespace implements AutoCloseable {
    * discard port.
    */
   public void createRecentTable(String table, boolean v6) throws IOException, InterruptedException {
-    addOrDeleteRecentRule("-A", table, v6);
+    addOrDeleteXtRecentRule("-A", table, v6);
   }
 
   /** Deletes the table's firewall rule, which also removes the xt_recent table. */
   public void dropRecentTable(String table, boolean v6) throws IOException, InterruptedException {
-    addOrDeleteRecentRule("-D", table, v6);
+    addOrDeleteXtRecentRule("-D", table, v6);
   }
 
-  private void addOrDeleteRecentRule(String iptablesOperation, String table, boolean v6)
+  private void addOrDeleteXtRecentRule(String iptablesOperation, String table, boolean v6)
       throws IOException, InterruptedException {
     run(
         v6 ? "ip6tables-legacy" : "iptables-legacy",
@@ -169,7 +170,7 @@ public final class NetworkNamespace implements AutoCloseable {
   public String run(String... command) throws IOException, InterruptedException {
     List<String> inside = new ArrayList<>(List.of("ip", "netns", "exec", name));
     inside.addAll(List.of(command));
-    return runOnHost(inside);
+    return runOutsideNamespace(inside);
   }
 
   /**
@@ -224,7 +225,7 @@ public final class NetworkNamespace implements AutoCloseable {
   @Override
   public void close() throws IOException, InterruptedException {
     holder.destroyForcibly().waitFor();
-    runOnHost(List.of("ip", "netns", "del", name));
+    runOutsideNamespace(List.of("ip", "netns", "del", name));
   }
 
   /**
@@ -236,7 +237,7 @@ public final class NetworkNamespace implements AutoCloseable {
     org.awaitility.Awaitility.await("a process in namespace " + name)
         .atMost(10, TimeUnit.SECONDS)
         .ignoreExceptions()
-        .until(() -> !holder.isAlive() || hasHolderProcessEnteredNamespace(ours));
+        .until(() -> !holder.isAlive() || isIdleProcessRunningInNamespace(ours));
     if (!holder.isAlive()) {
       byte[] output = holder.getInputStream().readAllBytes();
       throw new IOException(
@@ -244,13 +245,14 @@ public final class NetworkNamespace implements AutoCloseable {
     }
   }
 
-  private boolean hasHolderProcessEnteredNamespace(Path testJvmNamespace) throws IOException {
+  private boolean isIdleProcessRunningInNamespace(Path testJvmNamespace) throws IOException {
     Path process = Path.of("/proc", Long.toString(pid()));
     return !Files.readSymbolicLink(process.resolve("ns").resolve("net")).equals(testJvmNamespace)
         && Files.readString(process.resolve("comm")).startsWith("cat");
   }
 
-  private static String runOnHost(List<String> command) throws IOException, InterruptedException {
+  private static String runOutsideNamespace(List<String> command)
+      throws IOException, InterruptedException {
     Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
     process.getOutputStream().close();
     String output =

@@ -49,13 +49,15 @@ public interface PoundProcess extends AutoCloseable {
   /**
    * Kills the process that owns the session socket, and waits until its replacement is listening.
    */
-  void restart() throws IOException;
+  void restartWorker() throws IOException;
 
-  /** Rewrites the pound.cfg. The change takes effect on {@link #restartWithCurrentConfig}. */
+  /**
+   * Rewrites the pound.cfg. The change takes effect on {@link #restartAllProcessesAndRereadConfig}.
+   */
   void configure(Farm newFarm) throws IOException;
 
   /** Stops all of Pound's processes and starts Pound with the current pound.cfg. */
-  void restartWithCurrentConfig() throws IOException;
+  void restartAllProcessesAndRereadConfig() throws IOException;
 
   /** Makes a client request with the given session key, which refreshes or creates the session. */
   void sendClientRequest(int listener, int service, byte[] key) throws IOException;

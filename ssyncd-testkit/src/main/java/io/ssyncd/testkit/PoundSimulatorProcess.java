@@ -217,7 +217,7 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   @Override
-  public void restart() throws IOException {
+  public void restartWorker() throws IOException {
     killProcess();
     process = launch();
     responses = createStdoutReader(process);
@@ -232,8 +232,8 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   @Override
-  public void restartWithCurrentConfig() throws IOException {
-    restart();
+  public void restartAllProcessesAndRereadConfig() throws IOException {
+    restartWorker();
     farm = configured;
   }
 

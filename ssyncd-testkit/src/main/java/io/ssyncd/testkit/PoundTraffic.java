@@ -49,8 +49,11 @@ public final class PoundTraffic {
     Farm.Listener at = farm.listeners().get(Math.max(0, listener));
     Farm.Service to = (listener < 0 ? farm.globalServices() : at.services()).get(service);
     String path =
-        listener < 0 ? to.urlPrefixAmongGlobalServices(service) : to.urlPrefixInListener(service);
-    String response = fetchResponse(new InetSocketAddress(at.address(), at.port()), to, path, key);
+        listener < 0
+            ? to.urlPrefixAsGlobalService(service)
+            : to.urlPrefixAsListenerService(service);
+    String response =
+        sendRequestAndReadResponse(new InetSocketAddress(at.address(), at.port()), to, path, key);
     return response.lines().findFirst().orElse("");
   }
 
@@ -62,10 +65,10 @@ public final class PoundTraffic {
    * @param key the session key: an address of this host for {@link SimulatorSessionType#IP};
    *     otherwise bytes without spaces or line breaks
    */
-  public static String fetchResponse(
+  public static String sendRequestAndReadResponse(
       InetSocketAddress listenerAddress, Farm.Service targetService, String path, byte[] key)
       throws IOException {
-    return fetchResponse(listenerAddress, targetService, path, key, TIMEOUT_MILLIS);
+    return sendRequestAndReadResponse(listenerAddress, targetService, path, key, TIMEOUT_MILLIS);
   }
 
   /**
@@ -73,7 +76,7 @@ public final class PoundTraffic {
    *
    * @param timeoutMillis the timeout for connecting and for each read
    */
-  public static String fetchResponse(
+  public static String sendRequestAndReadResponse(
       InetSocketAddress listenerAddress,
       Farm.Service targetService,
       String path,

@@ -61,17 +61,17 @@ public final class ProtocolCaptures {
    * Returns the bytes of a capture, given its full name or its leading number, such as {@code
    * "10"}.
    */
-  public static byte[] readCapture(String nameOrNumber) {
+  public static byte[] readCapture(String fullNameOrNumericPrefix) {
     for (String name : NAMES) {
-      if (name.equals(nameOrNumber) || name.startsWith(nameOrNumber + "_")) {
-        return readResource(name + ".bin");
+      if (name.equals(fullNameOrNumericPrefix) || name.startsWith(fullNameOrNumericPrefix + "_")) {
+        return readTestVectorFile(name + ".bin");
       }
     }
-    throw new IllegalArgumentException("no capture " + nameOrNumber);
+    throw new IllegalArgumentException("no capture " + fullNameOrNumericPrefix);
   }
 
   /** Returns the contents of a file in the resource directory {@code vectors/}. */
-  public static byte[] readResource(String file) {
+  public static byte[] readTestVectorFile(String file) {
     try (InputStream in = ProtocolCaptures.class.getResourceAsStream("/vectors/" + file)) {
       if (in == null) {
         throw new FileNotFoundException("vectors/" + file);

@@ -58,7 +58,7 @@ public final class RealPound implements PoundProcess {
     configure(farm);
     this.poundctl = poundctl();
     this.process = launch();
-    this.worker = awaitWorker(-1);
+    this.worker = awaitNewListeningWorker(-1);
   }
 
   private PoundctlRunner poundctl() {
@@ -82,14 +82,14 @@ public final class RealPound implements PoundProcess {
   }
 
   @Override
-  public void restartWithCurrentConfig() throws IOException {
+  public void restartAllProcessesAndRereadConfig() throws IOException {
     killAllProcesses();
     Files.deleteIfExists(socket());
     Files.deleteIfExists(directory.resolve("pound.ctl"));
     farm = configured;
     poundctl = poundctl();
     process = launch();
-    worker = awaitWorker(-1);
+    worker = awaitNewListeningWorker(-1);
   }
 
   /** Returns why a real Pound cannot run on this machine, or empty if it can. */
@@ -193,7 +193,7 @@ public final class RealPound implements PoundProcess {
   }
 
   /** Waits until Pound has a worker process with a new pid and its sockets exist. */
-  private ProcessHandle awaitWorker(long previousPid) {
+  private ProcessHandle awaitNewListeningWorker(long previousPid) {
     return Awaitility.await("a worker of Pound listens")
         .atMost(START_TIMEOUT)
         .pollInterval(Duration.ofMillis(5))
@@ -241,14 +241,14 @@ public final class RealPound implements PoundProcess {
   }
 
   @Override
-  public void restart() throws IOException {
+  public void restartWorker() throws IOException {
     // Delete the session socket file first, so that its reappearance shows that the new worker
     // process is listening. Look up the current worker, because the worker field is stale if Pound
     // has replaced a crashed worker.
     Files.deleteIfExists(socket());
     ProcessHandle current = process.children().findFirst().orElse(worker);
     current.destroyForcibly();
-    worker = awaitWorker(current.pid());
+    worker = awaitNewListeningWorker(current.pid());
   }
 
   @Override

@@ -52,11 +52,11 @@ public final class SteadyClientTraffic {
 
   /** Stops the traffic at all members. */
   public void stop() {
-    cluster.members().forEach(this::stop);
+    cluster.members().forEach(this::stopTrafficTo);
   }
 
   /** Stops the traffic at the member's Pound, if any. No further request refreshes its sessions. */
-  public void stop(DaemonMember member) {
+  public void stopTrafficTo(DaemonMember member) {
     if (membersWithTraffic.remove(member.name()) && member.pound(farm).isAlive()) {
       // Stop the traffic by replacing it: the Pound simulator's "rate" command cancels the previous
       // one. With a duration of zero, the new command makes only one request.

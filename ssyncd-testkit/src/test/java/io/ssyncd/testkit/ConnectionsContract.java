@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 abstract class ConnectionsContract extends PoundConformance {
   @Test
   void poundSendsNoEventsUntilADumpIsRequested() throws IOException {
-    SyncClient client = connect();
+    PoundSessionSocketClient client = connect();
     pound.addSession(0, 3, encodeSessionKey("before"), 1);
 
     assertThat(client.readFrames(QUIET)).isEmpty();
@@ -24,7 +24,7 @@ abstract class ConnectionsContract extends PoundConformance {
 
   @Test
   void poundKeepsSendingSessionEventsAfterASessionIsWritten() throws IOException {
-    SyncClient client = subscribeToEvents();
+    PoundSessionSocketClient client = subscribeToEvents();
     client.send(write(0, 3, 1, "written").encode());
     Awaitility.await().atMost(TIMEOUT).until(() -> pound.sessions().size() == 1);
 
@@ -35,8 +35,8 @@ abstract class ConnectionsContract extends PoundConformance {
 
   @Test
   void poundSendsEventsToNewestConnectionOnceADumpIsRequested() throws IOException {
-    SyncClient old = subscribeToEvents();
-    SyncClient young = connectAndAwaitAccept("young");
+    PoundSessionSocketClient old = subscribeToEvents();
+    PoundSessionSocketClient young = connectAndAwaitAccept("young");
     pound.addSession(0, 3, encodeSessionKey("a"), 1);
 
     assertThat(old.readFrames(QUIET)).isEmpty();
@@ -53,8 +53,8 @@ abstract class ConnectionsContract extends PoundConformance {
    * Opens a connection and confirms that Pound has accepted it by writing a session with the given
    * key.
    */
-  private SyncClient connectAndAwaitAccept(String text) throws IOException {
-    SyncClient client = connect();
+  private PoundSessionSocketClient connectAndAwaitAccept(String text) throws IOException {
+    PoundSessionSocketClient client = connect();
     client.send(write(0, 3, 1, text).encode());
     Awaitility.await()
         .atMost(TIMEOUT)
@@ -64,8 +64,8 @@ abstract class ConnectionsContract extends PoundConformance {
 
   @Test
   void poundStopsSendingEventsWhenAnyClientDisconnectsUntilANewOneConnects() throws IOException {
-    SyncClient old = subscribeToEvents();
-    SyncClient young = connectAndAwaitAccept("young");
+    PoundSessionSocketClient old = subscribeToEvents();
+    PoundSessionSocketClient young = connectAndAwaitAccept("young");
     assertThat(dump(young, 1)).hasSize(1);
     old.close();
     Awaitility.await("silence")
@@ -83,7 +83,7 @@ abstract class ConnectionsContract extends PoundConformance {
 
   @Test
   void halfCloseEndsTheConnection() throws IOException {
-    SyncClient client = subscribeToEvents();
+    PoundSessionSocketClient client = subscribeToEvents();
     client.shutdownOutput();
 
     Awaitility.await()
@@ -100,7 +100,7 @@ abstract class ConnectionsContract extends PoundConformance {
     int sent = 0;
     do {
       for (int i = 0; i < 50; i++, sent++) {
-        try (SyncClient client = connect()) {
+        try (PoundSessionSocketClient client = connect()) {
           client.send(write(0, 3, 1, "last-words-" + sent).encode());
         }
       }
@@ -113,11 +113,11 @@ abstract class ConnectionsContract extends PoundConformance {
 
   @Test
   void afterFailedSendPoundStopsSendingEventsButAcceptsWrites() throws IOException {
-    SyncClient client = subscribeToEvents();
+    PoundSessionSocketClient client = subscribeToEvents();
     breakEventStream(client);
 
     pound.addSession(0, 3, encodeSessionKey("unheard"), 1);
-    SyncClient next = connect();
+    PoundSessionSocketClient next = connect();
     assertThat(next.requestDump(FARM, QUIET)).isEmpty();
     next.send(write(0, 3, 1, "written").encode());
     Awaitility.await()
@@ -125,8 +125,8 @@ abstract class ConnectionsContract extends PoundConformance {
         .until(() -> pound.sessions().stream().anyMatch(s -> s.keyText().equals("written")));
     assertThat(next.requestDump(FARM, QUIET)).isEmpty();
 
-    pound.restart();
-    SyncClient last = subscribeToEvents();
+    pound.restartWorker();
+    PoundSessionSocketClient last = subscribeToEvents();
     pound.addSession(0, 3, encodeSessionKey("heard"), 1);
     assertThat(keys(frames(last, 1))).containsExactly("heard");
   }
@@ -135,7 +135,7 @@ abstract class ConnectionsContract extends PoundConformance {
    * Fills the socket buffer with events, then closes the connection while Pound is blocked in a
    * send.
    */
-  private void breakEventStream(SyncClient client) throws IOException {
+  private void breakEventStream(PoundSessionSocketClient client) throws IOException {
     Thread traffic = startBackgroundTraffic(600);
     awaitTrafficBlocked();
     client.close();
@@ -144,7 +144,7 @@ abstract class ConnectionsContract extends PoundConformance {
 
   @Test
   void poundBlocksHttpTrafficWhileItsSessionEventsAreNotRead() throws IOException {
-    SyncClient client = subscribeToEvents();
+    PoundSessionSocketClient client = subscribeToEvents();
     Thread traffic = startBackgroundTraffic(600);
     awaitTrafficBlocked();
     assertThat(traffic.isAlive()).isTrue();

@@ -15,8 +15,8 @@ abstract class ExpiryContract extends PoundConformance {
   abstract void sweep() throws IOException;
 
   @Test
-  void expiredSessionsProduceTheCapturedDeleteEvents() throws IOException {
-    SyncClient client = subscribeToEvents();
+  void sessionExpiryEventsMatchBytesCapturedFromRealPound() throws IOException {
+    PoundSessionSocketClient client = subscribeToEvents();
     byte[] captured = ProtocolCaptures.readCapture("28");
     long now = System.currentTimeMillis() / 1000;
     for (SyncFrame gone : SyncFrame.parse(captured)) {

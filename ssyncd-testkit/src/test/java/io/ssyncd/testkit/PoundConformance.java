@@ -33,7 +33,7 @@ abstract class PoundConformance {
   static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   PoundProcess pound;
-  private final List<SyncClient> clients = new ArrayList<>();
+  private final List<PoundSessionSocketClient> clients = new ArrayList<>();
 
   abstract PoundProcess start(Path directory) throws IOException;
 
@@ -48,13 +48,13 @@ abstract class PoundConformance {
     if (pound instanceof PoundSimulatorProcess simulator && pound.isAlive()) {
       simulator.runCommand("restart-worker");
     } else {
-      pound.restart();
+      pound.restartWorker();
     }
   }
 
   @AfterEach
   void closeClients() throws IOException {
-    for (SyncClient client : clients) {
+    for (PoundSessionSocketClient client : clients) {
       client.close();
     }
     clients.clear();
@@ -66,12 +66,12 @@ abstract class PoundConformance {
   }
 
   /** Connects to Pound, retrying because a newly started worker may not be listening yet. */
-  SyncClient connect() {
-    SyncClient client =
+  PoundSessionSocketClient connect() {
+    PoundSessionSocketClient client =
         Awaitility.await()
             .atMost(TIMEOUT)
             .ignoreExceptionsMatching(e -> e instanceof SocketException)
-            .until(() -> SyncClient.connect(pound.socket()), c -> true);
+            .until(() -> PoundSessionSocketClient.connect(pound.socket()), c -> true);
     clients.add(client);
     return client;
   }
@@ -80,8 +80,8 @@ abstract class PoundConformance {
    * Connects to a Pound without sessions, sends a sync request, and waits until the client receives
    * session events.
    */
-  SyncClient subscribeToEvents() throws IOException {
-    SyncClient client = connect();
+  PoundSessionSocketClient subscribeToEvents() throws IOException {
+    PoundSessionSocketClient client = connect();
     client.send(SyncFrame.encodeDumpRequest(FARM));
     Awaitility.await("the client hears")
         .atMost(TIMEOUT)
@@ -104,7 +104,7 @@ abstract class PoundConformance {
    * Reads the expected number of frames, plus any further frames that arrive before the stream goes
    * idle.
    */
-  static List<SyncFrame> frames(SyncClient client, int expected) throws IOException {
+  static List<SyncFrame> frames(PoundSessionSocketClient client, int expected) throws IOException {
     return client.readFrames(expected, TIMEOUT, QUIET);
   }
 
@@ -112,12 +112,13 @@ abstract class PoundConformance {
    * Requests a session dump and reads the expected number of frames, plus any that arrive before
    * the stream goes idle.
    */
-  static List<SyncFrame> dump(SyncClient client, int expected) throws IOException {
+  static List<SyncFrame> dump(PoundSessionSocketClient client, int expected) throws IOException {
     return client.requestDump(FARM, expected, TIMEOUT, QUIET);
   }
 
   /** Asserts that the client receives the expected bytes and nothing more. */
-  static void assertReceivesExactly(SyncClient client, byte[] expected) throws IOException {
+  static void assertReceivesExactly(PoundSessionSocketClient client, byte[] expected)
+      throws IOException {
     assertThat(client.read(expected.length, TIMEOUT)).isEqualTo(expected);
     assertThat(client.readFrames(QUIET)).isEmpty();
   }
@@ -135,13 +136,13 @@ abstract class PoundConformance {
 
   /** Sends WRITE frames and returns Pound's session dump. */
   List<SyncFrame> writeAndDump(byte[] frames, int expected) throws IOException {
-    SyncClient client = connect();
+    PoundSessionSocketClient client = connect();
     client.send(frames);
     return dump(client, expected);
   }
 
   void assertCrashesPound(byte[]... pieces) throws IOException {
-    SyncClient client = connect();
+    PoundSessionSocketClient client = connect();
     for (byte[] piece : pieces) {
       // The pause lets Pound read each piece before the next one arrives.
       if (!client.sendAndCheckConnectionStaysOpen(piece, Duration.ofMillis(100))) {

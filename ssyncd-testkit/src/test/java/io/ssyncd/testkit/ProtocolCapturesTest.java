@@ -21,6 +21,6 @@ class ProtocolCapturesTest {
 
   @Test
   void controlProtocolCaptureExists() {
-    assertThat(ProtocolCaptures.readResource(ProtocolCaptures.CONTROL_PROTOCOL)).isNotEmpty();
+    assertThat(ProtocolCaptures.readTestVectorFile(ProtocolCaptures.CONTROL_PROTOCOL)).isNotEmpty();
   }
 }

@@ -44,7 +44,7 @@ abstract class SessionEventsContract extends PoundConformance {
   @MethodSource("requestsAndCaptures")
   void newSessionEventMatchesCapturedBytes(String capture, int listener, int service, String text)
       throws IOException {
-    SyncClient client = subscribeToEvents();
+    PoundSessionSocketClient client = subscribeToEvents();
     byte[] captured = ProtocolCaptures.readCapture(capture);
 
     pound.sendClientRequest(listener, service, encodeSessionKey(text));
@@ -59,7 +59,7 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void refreshEventMatchesCapturedBytesAndIsSentOncePerSecond() throws IOException {
-    SyncClient client = subscribeToEvents();
+    PoundSessionSocketClient client = subscribeToEvents();
     byte[] captured = ProtocolCaptures.readCapture("11");
     pound.sendClientRequest(0, 3, encodeSessionKey("abc"));
     SyncFrame added = only(SyncFrame.parse(client.read(captured.length, TIMEOUT)));
@@ -87,7 +87,7 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void ipSessionEventMatchesCapturedBytes() throws IOException {
-    SyncClient client = subscribeToEvents();
+    PoundSessionSocketClient client = subscribeToEvents();
     byte[] captured = ProtocolCaptures.readCapture("12");
     byte[] first = Arrays.copyOf(captured, captured.length / 2);
     pound.sendClientRequest(0, 0, encodeSessionKey("127.0.0.1"));
@@ -101,7 +101,7 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void poundctlAddDeleteAndFlushEventsMatchCapturedBytes() throws IOException {
-    SyncClient client = subscribeToEvents();
+    PoundSessionSocketClient client = subscribeToEvents();
 
     pound.addSession(0, 3, encodeSessionKey("ctlkey"), 1);
     pound.addSession(0, 3, encodeSessionKey("ctlkey"), 0);
@@ -125,7 +125,7 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void poundDeletesAllSessionsOfADeadBackend() throws IOException {
-    SyncClient client = subscribeToEvents();
+    PoundSessionSocketClient client = subscribeToEvents();
     pound.addSession(1, 1, encodeSessionKey("a"), 0);
     pound.addSession(1, 1, encodeSessionKey("b"), 0);
     pound.addSession(1, 1, encodeSessionKey("c"), 1);
@@ -143,7 +143,7 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void disablingABackendSendsNoEvents() throws IOException {
-    SyncClient client = subscribeToEvents();
+    PoundSessionSocketClient client = subscribeToEvents();
     pound.addSession(0, 3, encodeSessionKey("a"), 1);
     frames(client, 1);
 
@@ -157,7 +157,7 @@ abstract class SessionEventsContract extends PoundConformance {
   void dumpMatchesCapturedBytes() throws IOException {
     byte[] captured = ProtocolCaptures.readCapture("02");
     List<SyncFrame> sessions = SyncFrame.parse(captured);
-    SyncClient client = connect();
+    PoundSessionSocketClient client = connect();
     for (SyncFrame session : sessions) {
       client.send(session.withAction(SyncFrame.WRITE).encode());
     }
@@ -169,7 +169,7 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void dumpFollowsPoundHashTableOrder() throws IOException {
-    SyncClient client = connect();
+    PoundSessionSocketClient client = connect();
     IntStream.range(0, 60).forEach(i -> sendUnchecked(client, write(0, 3, 0, "key-" + i)));
     Awaitility.await().atMost(TIMEOUT).until(() -> pound.sessions().size() == 60);
     for (int i = 0; i < 45; i++) {
@@ -188,7 +188,7 @@ abstract class SessionEventsContract extends PoundConformance {
     "key-49", "key-53", "key-54", "key-59", "key-52", "key-45"
   };
 
-  private static void sendUnchecked(SyncClient client, SyncFrame frame) {
+  private static void sendUnchecked(PoundSessionSocketClient client, SyncFrame frame) {
     try {
       client.send(frame.encode());
     } catch (IOException e) {
@@ -207,7 +207,7 @@ abstract class SessionEventsContract extends PoundConformance {
     pound.addSession(0, 3, encodeSessionKey("a"), 1);
     long before = pound.pid();
 
-    pound.restart();
+    pound.restartWorker();
 
     assertThat(pound.pid()).isNotEqualTo(before);
     assertThat(pound.isAlive()).isTrue();

@@ -26,7 +26,7 @@ class SimulatorCapturedBytesTest {
 
   private final AdjustableClock clock = new AdjustableClock();
   private PoundSimulator pound;
-  private SyncClient client;
+  private PoundSessionSocketClient client;
 
   @BeforeEach
   void start(@TempDir Path directory) throws IOException {
@@ -37,7 +37,7 @@ class SimulatorCapturedBytesTest {
             PoundSimulator.SimulatorOptions.DEFAULT
                 .withClock(clock)
                 .withSweepInterval(Duration.ZERO));
-    client = SyncClient.connect(pound.socket());
+    client = PoundSessionSocketClient.connect(pound.socket());
     client.send(ProtocolCaptures.readCapture("01"));
     Awaitility.await().until(() -> pound.stats().dumps() == 1);
   }
@@ -82,8 +82,8 @@ class SimulatorCapturedBytesTest {
 
     for (SyncFrame frame : frames) {
       clock.set(frame.lastAccess());
-      pound.simulateClientRequest(frame.listener(), frame.service(), frame.key());
-      pound.simulateClientRequest(frame.listener(), frame.service(), frame.key());
+      pound.routeClientRequestToBackend(frame.listener(), frame.service(), frame.key());
+      pound.routeClientRequestToBackend(frame.listener(), frame.service(), frame.key());
     }
 
     assertExactly(ProtocolCaptures.readCapture(capture));
@@ -140,13 +140,14 @@ class SimulatorCapturedBytesTest {
   void crashesOnCapturedMalformedFrames(String capture) throws IOException {
     client.send(ProtocolCaptures.readCapture(capture));
 
-    assertThat(pound.crashFuture().orTimeout(10, java.util.concurrent.TimeUnit.SECONDS).join())
+    assertThat(
+            pound.crashReasonFuture().orTimeout(10, java.util.concurrent.TimeUnit.SECONDS).join())
         .contains(capture.equals("34") ? "empty key" : "service 9");
     assertThat(pound.isAlive()).isFalse();
   }
 
   @Test
-  void ignoresFramesThatLegacyMasterSendsToItsBackup() throws IOException {
+  void simulatedPoundIgnoresFramesMeantForALegacyBackup() throws IOException {
     // A legacy master sends CLEAR, ADD, UPDATE and DELETE frames to its backup. Pound ignores all
     // four.
     pound.addSession(0, 0, PoundProcess.encodeSessionKey("alpha"), 1);

@@ -17,7 +17,7 @@ class SimulatorProcessTest {
   @Test
   void simulatedCrashExitsLikeASegmentationFault(@TempDir Path directory) throws IOException {
     try (PoundSimulatorProcess pound = PoundProcess.startSimulator(directory, Fixture.farm());
-        SyncClient client = SyncClient.connect(pound.socket())) {
+        PoundSessionSocketClient client = PoundSessionSocketClient.connect(pound.socket())) {
       client.send(ProtocolCaptures.readCapture("35"));
 
       Awaitility.await().until(() -> !pound.isAlive());
@@ -72,7 +72,7 @@ class SimulatorProcessTest {
   void stalledSimulatorAcceptsNoConnectionUntilResumed(@TempDir Path directory) throws IOException {
     try (PoundSimulatorProcess pound = PoundProcess.startSimulator(directory, Fixture.farm())) {
       pound.runCommand("stall");
-      try (SyncClient client = SyncClient.connect(pound.socket())) {
+      try (PoundSessionSocketClient client = PoundSessionSocketClient.connect(pound.socket())) {
         client.send(ProtocolCaptures.readCapture("32"));
         assertThat(pound.readStatistic("connections")).isEqualTo("0");
         pound.runCommand("resume");
@@ -84,7 +84,7 @@ class SimulatorProcessTest {
   @Test
   void dumpsAllOf100000Sessions(@TempDir Path directory) throws IOException {
     try (PoundSimulatorProcess pound = PoundProcess.startSimulator(directory, Fixture.farm());
-        SyncClient client = SyncClient.connect(pound.socket())) {
+        PoundSessionSocketClient client = PoundSessionSocketClient.connect(pound.socket())) {
       pound.generateTraffic(100_000, "many-");
 
       assertThat(

@@ -46,7 +46,7 @@ abstract class WritesContract extends PoundConformance {
     SyncFrame sent =
         SyncFrame.createWriteFrame(FARM, 0, 3, 1, captured.keyText(), captured.lastAccess());
 
-    SyncClient client = connect();
+    PoundSessionSocketClient client = connect();
     client.send(sent.encode());
     client.send(SyncFrame.encodeDumpRequest(FARM));
 
@@ -73,7 +73,7 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void poundCorruptsUnterminatedKeyInCapturedFrame() throws IOException {
+  void poundCorruptsUnterminatedKeyWhenCapturedWriteIsReplayed() throws IOException {
     SyncFrame session = only(writeAndDump(ProtocolCaptures.readCapture("33")));
 
     assertThat(session.keyText()).startsWith("x".repeat(24)).hasSizeGreaterThan(24);
@@ -81,7 +81,7 @@ abstract class WritesContract extends PoundConformance {
 
   @ParameterizedTest
   @ValueSource(ints = {8, 23, 25, 39, 255})
-  void poundStoresKeyWithoutTrailingNulIntactIfMallocPadsIt(int size) throws IOException {
+  void poundKeepsUnterminatedKeyIntactIfMallocAddsPadding(int size) throws IOException {
     byte[] text = encodeSessionKey("y".repeat(size));
 
     assertThat(only(writeAndDump(write(0, 3, 1, "").withKey(text).encode())).key()).isEqualTo(text);
@@ -156,7 +156,7 @@ abstract class WritesContract extends PoundConformance {
 
   @Test
   void poundIgnoresFramesOtherThanWritesAndDumpRequests() throws IOException {
-    SyncClient client = connect();
+    PoundSessionSocketClient client = connect();
     client.send(write(0, 3, 1, "kept").encode());
     for (int action : new int[] {0, 2, 3, 4, 20, 21, 22, 99}) {
       client.send(write(0, 3, 1, "kept").withAction(action).encode());
@@ -170,7 +170,7 @@ abstract class WritesContract extends PoundConformance {
   @Test
   void poundReassemblesShortFragmentedFrameWithCorrectLengthField() throws IOException {
     byte[] frame = write(0, 3, 1, "pieces").encode();
-    SyncClient client = connect();
+    PoundSessionSocketClient client = connect();
     for (int at = 4; at < frame.length; at += 9) {
       byte[] piece = Arrays.copyOfRange(frame, at == 4 ? 0 : at, Math.min(frame.length, at + 9));
       client.sendAndCheckConnectionStaysOpen(piece, Duration.ofMillis(20));

@@ -60,7 +60,7 @@ public abstract class LoadedClusterFixture {
             followers.stream()
                 .map(
                     one ->
-                        acknowledged.nanoTimeOfFirstKeyWithPrefix(
+                        acknowledged.firstAckNanoTimeForKeyPrefix(
                             clients.currentSessionKeyPrefix(one)))
                 .filter(OptionalLong::isPresent)
                 .map(OptionalLong::getAsLong)

@@ -54,7 +54,7 @@ public final class ShowsLogsOnFailure
     boolean shown =
         String.valueOf(failure.getMessage()).contains(DaemonCluster.MEMBER_HEADING_PREFIX);
     if (!shown && !(failure instanceof TestAbortedException)) {
-      failure.addSuppressed(new DaemonLogs(DaemonCluster.describeAll()));
+      failure.addSuppressed(new DaemonLogs(DaemonCluster.describeAllClustersInJvm()));
     }
     return failure;
   }

@@ -26,7 +26,7 @@ public final class DataStatusResponse extends JsonView {
       return stringField("name");
     }
 
-    public boolean isReplicationStarted() {
+    public boolean hasReplicationBeenStarted() {
       return json().hasNonNull(LIVE);
     }
 
@@ -39,7 +39,7 @@ public final class DataStatusResponse extends JsonView {
       return field("serving").asBoolean();
     }
 
-    public String reasonForBecomingWritable() {
+    public String howDatasetBecameWritable() {
       return stringField("origin");
     }
 
@@ -57,7 +57,7 @@ public final class DataStatusResponse extends JsonView {
       return stringListField("failing");
     }
 
-    public List<String> preservedDivergedCopyNames() {
+    public List<String> preservedCopyNames() {
       return stringListField("aside");
     }
   }

@@ -26,7 +26,7 @@ public final class DiffResponse extends JsonView {
   /**
    * Describes how the two members' replicated states differ in anything other than their records.
    */
-  public List<String> differencesOtherThanRecords() {
+  public List<String> nonRecordStateDifferences() {
     return stringListField("rest");
   }
 
@@ -70,7 +70,7 @@ public final class DiffResponse extends JsonView {
 
   /**
    * The two members' versions of one record. If a member lacks the record, {@link
-   * RecordView#isRecordMissing} returns true for its version.
+   * RecordView#isAbsentOnMember} returns true for its version.
    */
   public static final class RecordPair extends JsonView {
 

@@ -10,12 +10,12 @@ public final class FileSetVersionView extends JsonView {
     super(json);
   }
 
-  public long number() {
+  public long versionNumber() {
     return field(NUMBER).asLong();
   }
 
   /** Returns the version number as text, or an empty string if the number is missing. */
-  public String numberText() {
+  public String versionNumberAsText() {
     return stringField(NUMBER);
   }
 
@@ -36,7 +36,7 @@ public final class FileSetVersionView extends JsonView {
   }
 
   /** Returns why this version was refused or rolled back, or an empty string. */
-  public String failureReason() {
+  public String refusalOrRollbackReason() {
     return stringField("why", "");
   }
 }

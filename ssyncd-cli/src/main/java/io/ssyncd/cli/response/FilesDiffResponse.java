@@ -16,7 +16,7 @@ public final class FilesDiffResponse extends JsonView {
    * number of a published file set version. Returns an empty string if no version has been
    * published.
    */
-  public String baselineMemberOrVersion() {
+  public String memberOrVersionComparedWith() {
     return stringField("against");
   }
 

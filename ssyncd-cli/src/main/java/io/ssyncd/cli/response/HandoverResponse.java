@@ -11,20 +11,20 @@ public final class HandoverResponse extends JsonView {
     super(json);
   }
 
-  public boolean hasSuccessor() {
+  public boolean hasSuccessorName() {
     return json().hasNonNull(SUCCESSOR);
   }
 
-  public String successor() {
+  public String successorName() {
     return stringField(SUCCESSOR, "");
   }
 
-  public boolean wasForceOptionNeeded() {
+  public boolean wouldBeRefusedWithoutForce() {
     return json().hasNonNull(FORCED);
   }
 
   /** Returns why the daemon would have refused the command without {@code --force}. */
-  public String refusalReasonOverriddenByForce() {
+  public String refusalReasonWithoutForce() {
     return stringField(FORCED);
   }
 

@@ -41,8 +41,8 @@ public final class ImportResponse extends JsonView {
     return field("clearsIgnored").asLong();
   }
 
-  public List<CountItem> recordCountsPerFarmOrTable() {
-    return mapArrayElements(field("scopes"), CountItem::new);
+  public List<RecordCountItem> recordCountsPerFarmOrTable() {
+    return mapArrayElements(field("scopes"), RecordCountItem::new);
   }
 
   public List<String> notes() {
@@ -60,7 +60,7 @@ public final class ImportResponse extends JsonView {
       super(json);
     }
 
-    public long messageCount() {
+    public long legacyMasterMessageCount() {
       return field("frames").asLong();
     }
 
@@ -89,7 +89,7 @@ public final class ImportResponse extends JsonView {
      * Returns how many records from the legacy C++ master the import ignored because the cluster
      * already had a newer version of the record.
      */
-    public long outdatedRecordCount() {
+    public long skippedOlderRecordCount() {
       return field("older").asLong();
     }
 
@@ -110,7 +110,7 @@ public final class ImportResponse extends JsonView {
      * to the cluster. The import delays deletions, because they may be a symptom of that master's
      * failure.
      */
-    public long pendingDeletionCount() {
+    public long delayedDeletionCount() {
       return field("held").asLong();
     }
 

@@ -70,11 +70,11 @@ public final class MemberView extends JsonView {
    * Returns whether the response includes the member's failover readiness. A daemon of release
    * 1.0.0 does not report it.
    */
-  public boolean hasReadiness() {
+  public boolean hasReadinessReport() {
     return json().has(READINESS);
   }
 
-  public ReadinessView readiness() {
+  public ReadinessView readinessReport() {
     return new ReadinessView(field(READINESS));
   }
 
@@ -101,7 +101,7 @@ public final class MemberView extends JsonView {
      * Returns whether the member itself reported its failover readiness. Returns false if the
      * member runs an older release that cannot report it.
      */
-    public boolean hasMemberReportedItsReadiness() {
+    public boolean wasReportedByMember() {
       return field("reported").asBoolean(true);
     }
 
@@ -121,7 +121,7 @@ public final class MemberView extends JsonView {
       return stringField("subject");
     }
 
-    public String reason() {
+    public String problemDescription() {
       return stringField("reason");
     }
 

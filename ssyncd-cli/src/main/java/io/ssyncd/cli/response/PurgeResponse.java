@@ -14,18 +14,18 @@ public final class PurgeResponse extends JsonView {
     return stringField("result");
   }
 
-  public List<ScopeCount> purgedRecordCountsPerFarmOrTable() {
-    return mapArrayElements(field("scopes"), ScopeCount::new);
+  public List<FarmOrTableRecordCount> purgedRecordCountsPerFarmOrTable() {
+    return mapArrayElements(field("scopes"), FarmOrTableRecordCount::new);
   }
 
-  public ErasureProgress erasureProgress() {
+  public ErasureProgress diskErasureProgress() {
     return new ErasureProgress(field("members"));
   }
 
   /**
    * Returns the local kernel tables and maps from which the purged records could not be removed.
    */
-  public List<String> localTablesStillHoldingPurgedRecords() {
+  public List<String> kernelTablesAndMapsNotPurged() {
     return stringListField("stays");
   }
 

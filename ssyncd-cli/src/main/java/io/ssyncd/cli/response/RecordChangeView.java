@@ -11,7 +11,7 @@ public final class RecordChangeView extends RecordView {
     super(json);
   }
 
-  public boolean hasOperationName() {
+  public boolean hasChangeType() {
     return json().has(OP);
   }
 
@@ -19,7 +19,7 @@ public final class RecordChangeView extends RecordView {
    * Returns the type of the change: {@code put} or {@code delete} for one record, {@code clear} for
    * many records, or {@code restored} if a snapshot replaced the whole replicated state.
    */
-  public String operationName() {
+  public String changeType() {
     return stringField(OP);
   }
 

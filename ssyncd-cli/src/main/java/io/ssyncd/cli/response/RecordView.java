@@ -46,7 +46,7 @@ public class RecordView extends ScopeView {
     return stringField(KEY);
   }
 
-  public boolean hasSecretKeyAlias() {
+  public boolean hasAliasForHiddenKey() {
     return json().hasNonNull(NAME);
   }
 
@@ -158,12 +158,12 @@ public class RecordView extends ScopeView {
     return field("ttl").asInt();
   }
 
-  public boolean hasFormattedValue() {
+  public boolean hasValueAsDisplayText() {
     return json().has(TEXT);
   }
 
   /** Returns the record's value as text that the daemon has formatted for display. */
-  public String formattedValue() {
+  public String valueAsDisplayText() {
     return stringField(TEXT);
   }
 
@@ -171,7 +171,7 @@ public class RecordView extends ScopeView {
    * Returns whether the response has JSON null in place of the record, as when a member in {@code
    * ssyncdctl diff} lacks the record.
    */
-  public boolean isRecordMissing() {
+  public boolean isAbsentOnMember() {
     return json().isNull();
   }
 }

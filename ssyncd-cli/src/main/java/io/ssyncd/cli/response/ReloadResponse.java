@@ -19,7 +19,7 @@ public final class ReloadResponse extends JsonView {
     return stringListField("restart");
   }
 
-  public List<String> errorsFromApplyingSettings() {
+  public List<String> configApplyErrors() {
     return stringListField("failed");
   }
 

@@ -8,7 +8,7 @@ import java.util.List;
  * records.
  *
  * <p>The {@code purge} and {@code watch} commands use this class only for {@link
- * #wereSecretKeysSkipped}.
+ * #wereSecretSessionKeysSkipped}.
  */
 public final class SearchResponse extends JsonView {
 
@@ -20,7 +20,7 @@ public final class SearchResponse extends JsonView {
    * Returns whether the search skipped secret session keys, such as passwords, because the user may
    * not see them.
    */
-  public boolean wereSecretKeysSkipped() {
+  public boolean wereSecretSessionKeysSkipped() {
     return field("secretsSkipped").asBoolean();
   }
 
@@ -65,12 +65,12 @@ public final class SearchResponse extends JsonView {
     }
 
     /** Returns the Raft log entry that assigned the client to its current backend. */
-    public LogPosition backendAssignmentLogPosition() {
+    public LogPosition positionOfBackendAssignment() {
       return new LogPosition(field("since"));
     }
 
     /** Returns the Raft log entry that last updated the record. */
-    public LogPosition lastUpdateLogPosition() {
+    public LogPosition positionOfLastUpdate() {
       return new LogPosition(field("latest"));
     }
   }
@@ -86,11 +86,11 @@ public final class SearchResponse extends JsonView {
       super(json);
     }
 
-    public boolean hasIndex() {
+    public boolean hasLogIndex() {
       return json().hasNonNull(INDEX);
     }
 
-    public long index() {
+    public long logIndex() {
       return field(INDEX).asLong();
     }
 
@@ -102,7 +102,7 @@ public final class SearchResponse extends JsonView {
      * Returns whether this log entry is certainly the one that assigned the client to its backend.
      * Returns false if the assignment may be in an older entry that log compaction has removed.
      */
-    public boolean isKnownToBeInitialBackendAssignment() {
+    public boolean isKnownToHaveAssignedBackend() {
       return field("certain").asBoolean();
     }
   }

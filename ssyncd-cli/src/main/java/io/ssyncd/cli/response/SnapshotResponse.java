@@ -27,15 +27,15 @@ public final class SnapshotResponse extends JsonView {
     return timestampField("savedAt");
   }
 
-  public List<ScopeCount> recordCountsPerFarmOrTable() {
-    return mapArrayElements(field("scopes"), ScopeCount::new);
+  public List<FarmOrTableRecordCount> recordCountsPerFarmOrTable() {
+    return mapArrayElements(field("scopes"), FarmOrTableRecordCount::new);
   }
 
   /**
    * Returns how many of the cluster's records {@code snapshot restore} left in place, because they
    * are newer than the snapshot file.
    */
-  public long keptNewerRecordCount() {
+  public long countOfRecordsNewerThanSnapshot() {
     return field("kept").asLong();
   }
 
@@ -43,7 +43,7 @@ public final class SnapshotResponse extends JsonView {
    * Returns whether {@code snapshot abandon} found and discarded the partial data of an interrupted
    * restore.
    */
-  public boolean wasInterruptedRestoreDiscarded() {
+  public boolean wasPartialRestoreDataDiscarded() {
     return field("abandoned").asBoolean();
   }
 

@@ -40,12 +40,12 @@ public final class StatusResponse extends ClusterView {
     return new KeepalivedStatus(field("keepalived"));
   }
 
-  public List<SourceView> localChangeSourceStatuses() {
-    return mapArrayElements(field("sources"), SourceView::new);
+  public List<IngestStatusView> ingestStatuses() {
+    return mapArrayElements(field("sources"), IngestStatusView::new);
   }
 
-  public List<LocalWriteStatus> localWriteStatuses() {
-    return mapArrayElements(field(SINKS), LocalWriteStatus::new);
+  public List<PoundOrKernelWriteStatus> localWriteStatuses() {
+    return mapArrayElements(field(SINKS), PoundOrKernelWriteStatus::new);
   }
 
   public List<FileSetSummary> fileSetSummaries() {
@@ -65,11 +65,11 @@ public final class StatusResponse extends ClusterView {
    * Returns the status of this member's writes to one Pound farm, to all xt_recent tables or to all
    * nftables maps. If the response lacks this status, all fields of the result are missing.
    *
-   * @param sourceStatusIndex an index into {@link #localChangeSourceStatuses}; selects the farm,
-   *     tables or maps
+   * @param ingestStatusIndex an index into {@link #ingestStatuses}; selects the farm, tables or
+   *     maps
    */
-  public LocalWriteStatus localWriteStatusAt(int sourceStatusIndex) {
-    return new LocalWriteStatus(field(SINKS).path(sourceStatusIndex));
+  public PoundOrKernelWriteStatus localWriteStatusAt(int ingestStatusIndex) {
+    return new PoundOrKernelWriteStatus(field(SINKS).path(ingestStatusIndex));
   }
 
   public List<StandbySyncStatus> standbySyncStatuses() {
@@ -124,10 +124,10 @@ public final class StatusResponse extends ClusterView {
   }
 
   /** The status of writing replicated records into the local Pound or kernel. */
-  public static final class LocalWriteStatus extends ScopeView {
+  public static final class PoundOrKernelWriteStatus extends ScopeView {
     private static final String LAST_ERROR = "lastError";
 
-    LocalWriteStatus(JsonNode json) {
+    PoundOrKernelWriteStatus(JsonNode json) {
       super(json);
     }
 
@@ -143,15 +143,15 @@ public final class StatusResponse extends ClusterView {
       return timestampField("lastWrite");
     }
 
-    public boolean hasLastError() {
+    public boolean hasLastWriteError() {
       return json().hasNonNull(LAST_ERROR);
     }
 
-    public String lastError() {
+    public String lastWriteError() {
       return stringField(LAST_ERROR);
     }
 
-    public List<ScopeReportView> lastWriteReports() {
+    public List<ScopeReportView> lastWriteReportsPerFarmOrTable() {
       return mapArrayElements(field("lastReport"), ScopeReportView::new);
     }
 
@@ -159,8 +159,8 @@ public final class StatusResponse extends ClusterView {
      * Returns a placeholder whose fields are all missing. Use it when this member reports no write
      * status for a farm, table or map.
      */
-    public static LocalWriteStatus emptyView() {
-      return new LocalWriteStatus(MissingNode.getInstance());
+    public static PoundOrKernelWriteStatus emptyView() {
+      return new PoundOrKernelWriteStatus(MissingNode.getInstance());
     }
   }
 

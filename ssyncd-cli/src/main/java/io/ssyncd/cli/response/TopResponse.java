@@ -21,12 +21,12 @@ public final class TopResponse extends ClusterView {
     return field("changes").asLong();
   }
 
-  public List<SourceView> localChangeSourceStatuses() {
-    return mapArrayElements(field("feeds"), SourceView::new);
+  public List<IngestStatusView> ingestStatuses() {
+    return mapArrayElements(field("feeds"), IngestStatusView::new);
   }
 
-  public List<ScopeCount> recordCountsPerFarmOrTable() {
-    return mapArrayElements(field("scopes"), ScopeCount::new);
+  public List<FarmOrTableRecordCount> recordCountsPerFarmOrTable() {
+    return mapArrayElements(field("scopes"), FarmOrTableRecordCount::new);
   }
 
   public List<RecordCountPerBackend> recordCountsPerBackend() {
@@ -86,7 +86,7 @@ public final class TopResponse extends ClusterView {
       return field("leaderlessMs").asLong();
     }
 
-    public boolean hasReplicationStartDelay() {
+    public boolean hasMillisUntilIngestStarted() {
       return json().hasNonNull(INGESTING_MS);
     }
 
@@ -95,7 +95,7 @@ public final class TopResponse extends ClusterView {
      * such as new Pound sessions. The time starts when the responding member learned of the leader
      * change.
      */
-    public long replicationStartDelayMs() {
+    public long millisUntilIngestStarted() {
       return field(INGESTING_MS).asLong();
     }
   }

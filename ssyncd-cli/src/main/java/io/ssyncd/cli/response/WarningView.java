@@ -26,7 +26,7 @@ public final class WarningView extends JsonView {
    * Returns the daemon's advice on how to resolve the warning, or {@code fallback} if there is
    * none, as with release 1.0.0.
    */
-  public String adviceOrDefault(String fallback) {
+  public String suggestedFixOrDefault(String fallback) {
     return stringField("advice", fallback);
   }
 }

@@ -19,7 +19,7 @@ public final class WriteResponse extends JsonView {
     return stringField("result");
   }
 
-  public boolean dryRun() {
+  public boolean isDryRun() {
     return field("dryRun").asBoolean();
   }
 
@@ -35,16 +35,16 @@ public final class WriteResponse extends JsonView {
    * Returns whether the daemon wrote the records from its local replica without confirmation by a
    * quorum. Such records may be outdated.
    */
-  public boolean usedLocalReplica() {
+  public boolean usedLocalReplicaWithoutQuorum() {
     return field("lastKnown").asBoolean();
   }
 
   /** Returns the milliseconds since this member's replica was last known to be up to date. */
-  public long millisSinceLocalReplicaWasUpToDate() {
+  public long localReplicaStalenessMs() {
     return field("stateAgeMs").asLong();
   }
 
-  public List<ScopeReportView> reportsPerFarmOrTable() {
+  public List<ScopeReportView> writeReportsPerFarmOrTable() {
     return mapArrayElements(field("scopes"), ScopeReportView::new);
   }
 
@@ -72,7 +72,7 @@ public final class WriteResponse extends JsonView {
       return optionalLongField("applied");
     }
 
-    public OptionalLong unchangedRecordCount() {
+    public OptionalLong alreadyPresentRecordCount() {
       return optionalLongField("unchanged");
     }
 
@@ -93,7 +93,7 @@ public final class WriteResponse extends JsonView {
      * Returns how many records exist in this host's Pound or kernel but not in the replicated
      * state.
      */
-    public OptionalLong localOnlyRecordCount() {
+    public OptionalLong unreplicatedLocalRecordCount() {
       return optionalLongField("extra");
     }
 

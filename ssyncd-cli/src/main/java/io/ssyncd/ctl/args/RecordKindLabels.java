@@ -9,7 +9,7 @@ package io.ssyncd.ctl.args;
  *     removed records
  */
 public record RecordKindLabels(String containerNoun, String recordsNoun, String clearResultPhrase) {
-  public static RecordKindLabels of(String kind) {
+  public static RecordKindLabels forRecordKind(String kind) {
     return switch (kind) {
       case RecordKindArgument.HTTP ->
           new RecordKindLabels("farm", "HTTP sessions", "sessions removed from this host's Pound");

@@ -19,7 +19,8 @@ public final class ScopeArgument {
 
   private ScopeArgument() {}
 
-  public static Optional<String> parse(List<String> words, String kind) throws ControlException {
+  public static Optional<String> parseFarmTableOrMapName(List<String> words, String kind)
+      throws ControlException {
     if (words.isEmpty()) {
       return Optional.empty();
     }

@@ -1,6 +1,6 @@
 /**
  * Parses the arguments that several commands share, such as record kinds, filters and durations.
- * Start with {@link FeedArguments}.
+ * Start with {@link RecordKindAndFarmArguments}.
  */
 @NullMarked
 package io.ssyncd.ctl.args;

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.cli.response.ProgressItem;
+import io.ssyncd.cli.response.RequestProgressItem;
 import io.ssyncd.cli.response.SearchResponse;
 import io.ssyncd.ctl.terminal.ConfirmationPrompt;
 import io.ssyncd.ctl.terminal.Terminal;
@@ -136,7 +136,8 @@ public final class CliContext {
       throws ControlException {
     try (TerminalProgressLine progress = startProgress(progressLabel)) {
       return sendRequest(
-          request, item -> progress.setDetail(new ProgressItem(item).currentStepDescription()));
+          request,
+          item -> progress.setDetail(new RequestProgressItem(item).currentStepDescription()));
     }
   }
 
@@ -235,7 +236,7 @@ public final class CliContext {
    * Prints a JSON document after adding the field {@code "version": 1}, the version of the output
    * format. Use this method for daemon responses that lack the field.
    */
-  public void printVersionedJson(ObjectNode document) {
+  public void printJsonWithFormatVersion(ObjectNode document) {
     printJson(document.put("version", 1));
   }
 
@@ -247,8 +248,8 @@ public final class CliContext {
    * Prints a warning if the daemon's search skipped secret session keys, such as passwords, because
    * this user may not see them.
    */
-  public void warnIfSecretsSkipped(JsonNode result) {
-    if (new SearchResponse(result).wereSecretKeysSkipped()) {
+  public void warnIfSecretSessionKeysSkipped(JsonNode result) {
+    if (new SearchResponse(result).wereSecretSessionKeysSkipped()) {
       err.println(
           "ssyncdctl: Secret session keys were not searched. Only root and the group in"
               + " control.secrets may search them.\n"

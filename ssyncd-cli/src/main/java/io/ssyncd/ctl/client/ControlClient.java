@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.client;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.ReplyLine;
+import io.ssyncd.cli.response.ControlResponseLine;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ExitCode;
 import java.io.BufferedReader;
@@ -158,7 +158,7 @@ public final class ControlClient {
       throws IOException, ControlException {
     for (String line = lines.readLine(); line != null; line = lines.readLine()) {
       idleTimer.reset();
-      ReplyLine reply = new ReplyLine(JsonText.parse(line));
+      ControlResponseLine reply = new ControlResponseLine(JsonText.parse(line));
       ObjectNode item = reply.streamedItem();
       if (item != null) {
         items.onItem(item);
@@ -167,7 +167,7 @@ public final class ControlClient {
             reply.exitCodeOrDefault(ExitCode.INTERNAL), ControlException.REFUSED, reply.error());
       } else {
 
-        return new DaemonResponse(reply.exitCodeOrDefault(ExitCode.INTERNAL), reply.result());
+        return new DaemonResponse(reply.exitCodeOrDefault(ExitCode.INTERNAL), reply.finalResult());
       }
     }
     throw new IOException("the daemon closed the connection before its response was complete");
@@ -176,7 +176,8 @@ public final class ControlClient {
   private static void connect(SocketChannel channel, Path socket)
       throws ControlException, IOException {
     try {
-      channel.connect(UnixDomainSocketAddress.of(ControlAccessRole.mostPrivilegedSocket(socket)));
+      channel.connect(
+          UnixDomainSocketAddress.of(ControlAccessRole.mostPrivilegedAccessibleSocket(socket)));
     } catch (AsynchronousCloseException e) {
       throw e;
     } catch (IOException | IllegalArgumentException e) {

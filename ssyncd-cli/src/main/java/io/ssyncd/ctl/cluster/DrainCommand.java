@@ -61,17 +61,17 @@ public final class DrainCommand extends BaseCommand {
     DaemonExitWaiter.awaitExit(context, handover);
     if (context.isJson()) {
       context.printJson(response.result());
-    } else if (handover.hasSuccessor()) {
+    } else if (handover.hasSuccessorName()) {
       context.printUtf8(
-          TerminalEscaper.escape(handover.successor())
+          TerminalEscaper.escape(handover.successorName())
               + " is serving. The daemon on this host is shutting down.\n");
     } else {
       context.printUtf8(
           "The daemon on this host is shutting down because of --force.\n"
               + "No other member has confirmed that it took over.\n");
     }
-    if (handover.wasForceOptionNeeded()) {
-      context.err().println(TerminalEscaper.escape(handover.refusalReasonOverriddenByForce()));
+    if (handover.wouldBeRefusedWithoutForce()) {
+      context.err().println(TerminalEscaper.escape(handover.refusalReasonWithoutForce()));
     }
     return response.exitCode();
   }

@@ -77,7 +77,7 @@ public final class MaintenanceCommand extends BaseCommand {
             .put("timeoutSeconds", timeout.toSeconds());
     DaemonResponse response = context.sendRequestAndShowProgress(request, "handing over");
     HandoverResponse handover = new HandoverResponse(response.result());
-    String successor = handover.successor();
+    String successor = handover.successorName();
     if (context.isJson()) {
       context.printJson(response.result());
     } else if (to == TargetState.OFF) {
@@ -87,8 +87,8 @@ public final class MaintenanceCommand extends BaseCommand {
           (successor.isEmpty() ? "" : TerminalEscaper.escape(successor) + " is serving. ")
               + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
-    if (handover.wasForceOptionNeeded()) {
-      context.err().println(TerminalEscaper.escape(handover.refusalReasonOverriddenByForce()));
+    if (handover.wouldBeRefusedWithoutForce()) {
+      context.err().println(TerminalEscaper.escape(handover.refusalReasonWithoutForce()));
     }
     return response.exitCode();
   }

@@ -26,7 +26,7 @@ public final class MemberCommand extends BaseCommand {
     DaemonResponse response =
         context.sendRequestAndShowProgress(request, "changing the membership");
     if (context.isJson()) {
-      context.printVersionedJson(response.result());
+      context.printJsonWithFormatVersion(response.result());
     } else {
       context.printUtf8(successMessage + "\n");
     }

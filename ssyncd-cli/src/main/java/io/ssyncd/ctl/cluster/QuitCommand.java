@@ -24,7 +24,7 @@ public final class QuitCommand extends BaseCommand {
     DaemonResponse response = context.sendRequest(CliContext.newRequest("quit"));
     DaemonExitWaiter.awaitExit(context, new HandoverResponse(response.result()));
     if (context.isJson()) {
-      context.printVersionedJson(response.result());
+      context.printJsonWithFormatVersion(response.result());
     }
     return response.exitCode();
   }

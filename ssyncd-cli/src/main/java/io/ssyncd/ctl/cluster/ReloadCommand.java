@@ -38,7 +38,7 @@ public final class ReloadCommand extends BaseCommand {
     appendKeyList(out, "changed: ", result.appliedConfigKeys());
     appendKeyList(out, "needs a restart: ", result.configKeysNeedingRestart());
     result
-        .errorsFromApplyingSettings()
+        .configApplyErrors()
         .forEach(each -> out.append("failed: " + TerminalEscaper.escape(each) + "\n"));
     if (out.isEmpty()) {
       out.append("No settings have changed.\n");

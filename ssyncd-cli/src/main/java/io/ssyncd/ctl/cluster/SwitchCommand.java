@@ -95,14 +95,14 @@ public final class SwitchCommand extends BaseCommand {
             "switching");
     HandoverResponse handover = new HandoverResponse(response.result());
     if (context.isJson()) {
-      context.printVersionedJson(response.result());
+      context.printJsonWithFormatVersion(response.result());
     }
-    if (handover.wasForceOptionNeeded()) {
+    if (handover.wouldBeRefusedWithoutForce()) {
       context
           .err()
           .println(
               "ssyncdctl: Leadership was transferred because of --force, although "
-                  + TerminalEscaper.escape(handover.refusalReasonOverriddenByForce())
+                  + TerminalEscaper.escape(handover.refusalReasonWithoutForce())
                   + ". A leader that is not ready to serve clients may at once hand over to a"
                   + " better-prepared member.");
     }

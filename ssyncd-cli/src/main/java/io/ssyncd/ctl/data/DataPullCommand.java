@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.data;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.DataActionResponse;
+import io.ssyncd.cli.response.DatasetCommandResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -33,7 +33,7 @@ final class DataPullCommand extends BaseCommand {
         context.sendRequestAndShowProgress(request, "pulling " + set),
         json ->
             DatasetText.formatSnapshotResult(
-                new DataActionResponse(json),
+                new DatasetCommandResponse(json),
                 "this member's replica is now at snapshot generation"));
   }
 }

@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.data;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.DataActionResponse;
+import io.ssyncd.cli.response.DatasetCommandResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -35,6 +35,6 @@ final class DataSnapshotCommand extends BaseCommand {
         context.sendRequestAndShowProgress(request, "taking a snapshot of " + set),
         json ->
             DatasetText.formatSnapshotResult(
-                new DataActionResponse(json), "the newest snapshot of the dataset is"));
+                new DatasetCommandResponse(json), "the newest snapshot of the dataset is"));
   }
 }

@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.data;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.DataActionResponse;
+import io.ssyncd.cli.response.DatasetCommandResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -46,7 +46,7 @@ final class DataStartCommand extends BaseCommand {
         context.sendRequestAndShowProgress(request, "starting " + set),
         json ->
             DatasetText.formatSnapshotResult(
-                new DataActionResponse(json),
+                new DatasetCommandResponse(json),
                 "the dataset is now live (writable) on this member; replication starts from"
                     + " snapshot"));
   }

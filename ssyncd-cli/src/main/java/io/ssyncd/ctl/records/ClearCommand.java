@@ -56,8 +56,8 @@ public final class ClearCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    Optional<String> name = ScopeArgument.parse(scope, kind);
-    RecordKindLabels labels = RecordKindLabels.of(kind);
+    Optional<String> name = ScopeArgument.parseFarmTableOrMapName(scope, kind);
+    RecordKindLabels labels = RecordKindLabels.forRecordKind(kind);
     String scopeLabel =
         name.map(one -> labels.containerNoun() + " " + one).orElse(labels.allFarmsOrTablesLabel());
     String selection = "the " + labels.recordsNoun() + " of " + scopeLabel;
@@ -70,7 +70,7 @@ public final class ClearCommand extends BaseCommand {
     name.ifPresent(n -> request.put("scope", n));
     DaemonResponse response = context.sendRequest(request);
     if (context.isJson()) {
-      context.printVersionedJson(response.result());
+      context.printJsonWithFormatVersion(response.result());
     } else {
       context.err().println("Cleared " + selection + ".");
       for (Map.Entry<String, Long> table :

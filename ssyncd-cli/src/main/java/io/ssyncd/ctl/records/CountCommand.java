@@ -47,7 +47,7 @@ public final class CountCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("count").put("kind", kind);
-    Optional<String> name = ScopeArgument.parse(scope, kind);
+    Optional<String> name = ScopeArgument.parseFarmTableOrMapName(scope, kind);
     name.ifPresent(one -> request.put("scope", one));
     ItemPrinter plain =
         context.isJson()

@@ -35,7 +35,7 @@ final class EmptyResultNotice implements ItemPrinter {
    */
   static ItemPrinter withNoticeOnEmptyListing(
       CliContext context, String kind, Optional<String> scope, ItemPrinter out) {
-    RecordKindLabels labels = RecordKindLabels.of(kind);
+    RecordKindLabels labels = RecordKindLabels.forRecordKind(kind);
     boolean map = kind.equals(RecordKindArgument.NFT) && scope.isPresent();
     String emptyDescription =
         scope

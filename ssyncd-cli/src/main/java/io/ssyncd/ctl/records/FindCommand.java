@@ -52,7 +52,7 @@ public final class FindCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("find").put("who", searchTerm);
     filterOptions.addToRequest(request);
     DaemonResponse response = context.sendLongRunningRequest(request, "reading the Raft log");
-    context.warnIfSecretsSkipped(response.result());
+    context.warnIfSecretSessionKeysSkipped(response.result());
     if (context.isJson()) {
       context.printJson(response.result());
     } else if (response.exitCode() == ExitCode.NOT_FOUND) {
@@ -82,26 +82,26 @@ public final class FindCommand extends BaseCommand {
   }
 
   private static String formatBackendAssignmentHistory(Match match, LogRange searchedLogRange) {
-    LogPosition since = match.backendAssignmentLogPosition();
-    if (!since.hasIndex()) {
+    LogPosition since = match.positionOfBackendAssignment();
+    if (!since.hasLogIndex()) {
       return "assigned before log index "
           + searchedLogRange.firstIndex()
           + " (the oldest entry in the Raft log)";
     }
     String description =
-        "assigned at log index " + since.index() + ", " + TimeText.formatTimestamp(since.time());
-    if (!since.isKnownToBeInitialBackendAssignment()) {
+        "assigned at log index " + since.logIndex() + ", " + TimeText.formatTimestamp(since.time());
+    if (!since.isKnownToHaveAssignedBackend()) {
       description +=
           "; first assigned possibly before index "
               + searchedLogRange.firstIndex()
               + " (the oldest entry in the Raft log)";
     }
-    LogPosition latest = match.lastUpdateLogPosition();
-    return latest.hasIndex() && latest.index() == since.index()
+    LogPosition latest = match.positionOfLastUpdate();
+    return latest.hasLogIndex() && latest.logIndex() == since.logIndex()
         ? description
         : description
             + "; last updated at index "
-            + latest.index()
+            + latest.logIndex()
             + ", "
             + TimeText.formatTimestamp(latest.time());
   }

@@ -63,7 +63,7 @@ public final class HistoryCommand extends BaseCommand {
         CliContext.newRequest("history").put("who", keyOrAddress).put("limit", limit);
     recordFilter.addToRequest(request);
     DaemonResponse response = context.sendLongRunningRequest(request, "reading the Raft log");
-    context.warnIfSecretsSkipped(response.result());
+    context.warnIfSecretSessionKeysSkipped(response.result());
     if (context.isJson()) {
       context.printJson(response.result());
     } else if (response.exitCode() == ExitCode.NOT_FOUND) {
@@ -100,7 +100,7 @@ public final class HistoryCommand extends BaseCommand {
                     + "  "
                     + TimeText.formatTimestamp(change.changedAt())
                     + "  "
-                    + ColumnText.alignLeft(change.operationName(), 8),
+                    + ColumnText.alignLeft(change.changeType(), 8),
                 " ".repeat(44),
                 RecordText.describeValue(change)));
       }

@@ -2,9 +2,9 @@ package io.ssyncd.ctl.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.cli.response.CountItem;
 import io.ssyncd.cli.response.ImportResponse;
 import io.ssyncd.cli.response.ImportResponse.MessageOutcomeCounts;
+import io.ssyncd.cli.response.RecordCountItem;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlClient;
 import io.ssyncd.ctl.client.IoErrorText;
@@ -123,8 +123,8 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
 
   private static long countRecordsOfKind(ImportResponse report, String kind) {
     long count = 0;
-    for (CountItem scope : report.recordCountsPerFarmOrTable()) {
-      count += scope.recordKind().equals(kind) ? scope.count() : 0;
+    for (RecordCountItem scope : report.recordCountsPerFarmOrTable()) {
+      count += scope.recordKind().equals(kind) ? scope.recordCount() : 0;
     }
     return count;
   }
@@ -145,31 +145,31 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
           "%s: %d messages: %d added, %d updated, %d unchanged, %d skipped refreshes, %d outdated, %d expired"
               .formatted(
                   kind,
-                  counts.messageCount(),
+                  counts.legacyMasterMessageCount(),
                   counts.addedRecordCount(),
                   counts.updatedRecordCount(),
                   counts.unchangedRecordCount(),
                   counts.skippedTimestampUpdateCount(),
-                  counts.outdatedRecordCount(),
+                  counts.skippedOlderRecordCount(),
                   counts.expiredRecordCount()));
       lines.add(
           "  deletions: %d applied, %d pending, %d not applied"
               .formatted(
                   counts.appliedDeletionCount(),
-                  counts.pendingDeletionCount(),
+                  counts.delayedDeletionCount(),
                   counts.skippedDeletionCount()));
       for (Map.Entry<String, Long> reason : counts.refusalCountsByReason().entrySet()) {
         lines.add("  refused, " + reason.getKey() + ": " + reason.getValue());
       }
     }
     lines.add("ignored requests to clear all records: " + report.ignoredClearRequestCount());
-    for (CountItem scope : report.recordCountsPerFarmOrTable()) {
+    for (RecordCountItem scope : report.recordCountsPerFarmOrTable()) {
       lines.add(
           "%s %s: %d"
               .formatted(
                   scope.recordKind(),
                   TerminalEscaper.escape(scope.farmOrTableName()),
-                  scope.count()));
+                  scope.recordCount()));
     }
     report.notes().forEach(note -> lines.add("note: " + TerminalEscaper.escape(note)));
     return lines;

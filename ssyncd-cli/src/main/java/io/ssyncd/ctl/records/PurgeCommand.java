@@ -2,9 +2,9 @@ package io.ssyncd.ctl.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.FarmOrTableRecordCount;
 import io.ssyncd.cli.response.PurgeResponse;
 import io.ssyncd.cli.response.PurgeResponse.ErasureProgress;
-import io.ssyncd.cli.response.ScopeCount;
 import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.args.RecordFilterOptions;
 import io.ssyncd.ctl.client.BaseCommand;
@@ -91,7 +91,7 @@ public final class PurgeCommand extends BaseCommand {
     if (!dryRun && !yes && Terminal.current().stdinIsTerminal()) {
       DaemonResponse found =
           context.sendLongRunningRequest(request.deepCopy().put("dryRun", true), "searching");
-      context.warnIfSecretsSkipped(found.result());
+      context.warnIfSecretSessionKeysSkipped(found.result());
       String question =
           "Purge " + formatRecordCounts(new PurgeResponse(found.result())) + " from all members?";
       if (!context.confirm(question, "Cancelled. No records were purged.")) {
@@ -100,7 +100,7 @@ public final class PurgeCommand extends BaseCommand {
     }
     DaemonResponse response =
         context.sendLongRunningRequest(request.put("dryRun", dryRun), "purging");
-    context.warnIfSecretsSkipped(response.result());
+    context.warnIfSecretSessionKeysSkipped(response.result());
     return context.printResponse(
         response, json -> PurgeCommand.formatResult(new PurgeResponse(json)));
   }
@@ -129,7 +129,7 @@ public final class PurgeCommand extends BaseCommand {
     boolean dry = result.purgeOutcome().equals("dry-run");
     StringBuilder out = new StringBuilder(dry ? "would purge " : "purged ");
     out.append(formatRecordCounts(result)).append('\n');
-    ErasureProgress members = result.erasureProgress();
+    ErasureProgress members = result.diskErasureProgress();
     appendNameList(out, members.finishedMembers(), "Erased from disk on: ");
     appendNameList(
         out,
@@ -141,7 +141,7 @@ public final class PurgeCommand extends BaseCommand {
         "NOT ERASED on these unreachable members (purge again when they return): ");
     appendNameList(
         out,
-        result.localTablesStillHoldingPurgedRecords(),
+        result.kernelTablesAndMapsNotPurged(),
         "NOT REMOVED from these local tables, so the records will be replicated again: ");
     return out.toString();
   }
@@ -150,7 +150,7 @@ public final class PurgeCommand extends BaseCommand {
   private static String formatRecordCounts(PurgeResponse result) {
     long sum = 0;
     StringBuilder countsByScope = new StringBuilder();
-    for (ScopeCount scope : result.purgedRecordCountsPerFarmOrTable()) {
+    for (FarmOrTableRecordCount scope : result.purgedRecordCountsPerFarmOrTable()) {
       sum += scope.recordCount();
       countsByScope.append(countsByScope.isEmpty() ? ": " : ", ");
       countsByScope.append(scope.recordKind()).append(' ');

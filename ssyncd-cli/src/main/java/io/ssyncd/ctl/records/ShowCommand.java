@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.ModeResponse;
+import io.ssyncd.cli.response.MasterOrBackupModeResponse;
 import io.ssyncd.ctl.args.RecordKindArgument;
 import io.ssyncd.ctl.args.ScopeArgument;
 import io.ssyncd.ctl.client.BaseCommand;
@@ -66,13 +66,14 @@ public final class ShowCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    Optional<String> name = ScopeArgument.parse(scope, kindOrMode);
+    Optional<String> name = ScopeArgument.parseFarmTableOrMapName(scope, kindOrMode);
     if (kindOrMode.equals(RecordKindArgument.KindOrModeArgument.MODE)) {
       DaemonResponse response = context.sendRequest(CliContext.newRequest("mode"));
       if (context.isJson()) {
-        context.printVersionedJson(response.result());
+        context.printJsonWithFormatVersion(response.result());
       } else {
-        context.printInLegacyFormat(new ModeResponse(response.result()).masterOrBackupMode());
+        context.printInLegacyFormat(
+            new MasterOrBackupModeResponse(response.result()).masterOrBackupMode());
       }
       return response.exitCode();
     }

@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.records;
 
 import io.ssyncd.cli.response.StartStopResponse;
-import io.ssyncd.ctl.args.FeedArguments;
+import io.ssyncd.ctl.args.RecordKindAndFarmArguments;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -30,14 +30,14 @@ import picocli.CommandLine.Mixin;
       "Exit codes: 0 success; 65 no such farm; 75 no quorum."
     })
 public final class StartCommand extends BaseCommand {
-  @Mixin private FeedArguments feed = new FeedArguments();
+  @Mixin private RecordKindAndFarmArguments feed = new RecordKindAndFarmArguments();
 
   @Override
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = sendStartRequest(context);
     boolean wasStopped = new StartStopResponse(response.result()).wasReplicationOffBeforeRequest();
     if (context.isJson()) {
-      context.printVersionedJson(response.result());
+      context.printJsonWithFormatVersion(response.result());
     } else {
       boolean already = !wasStopped && !feed.isPoundFarm();
       context.printTerminalOrLegacyText(

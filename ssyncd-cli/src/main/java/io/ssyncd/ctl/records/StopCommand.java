@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.records;
 
 import io.ssyncd.cli.response.StartStopResponse;
-import io.ssyncd.ctl.args.FeedArguments;
+import io.ssyncd.ctl.args.RecordKindAndFarmArguments;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -28,14 +28,14 @@ import picocli.CommandLine.Mixin;
       "Exit codes: 0 success; 75 no quorum."
     })
 public final class StopCommand extends BaseCommand {
-  @Mixin private FeedArguments feed = new FeedArguments();
+  @Mixin private RecordKindAndFarmArguments feed = new RecordKindAndFarmArguments();
 
   @Override
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = context.sendRequest(feed.buildRequest("stop"));
     boolean wasStopped = new StartStopResponse(response.result()).wasReplicationOffBeforeRequest();
     if (context.isJson()) {
-      context.printVersionedJson(response.result());
+      context.printJsonWithFormatVersion(response.result());
     } else if (wasStopped) {
       context.printTerminalOrLegacyText(
           feed.recordKind() + " sync service not running\n",

@@ -89,9 +89,9 @@ public final class WatchCommand extends BaseCommand {
           .sendRequest(
               request,
               item -> {
-                context.warnIfSecretsSkipped(item);
-                if (new RecordChangeView(item).hasOperationName()) {
-                  printChange(context, item);
+                context.warnIfSecretSessionKeysSkipped(item);
+                if (new RecordChangeView(item).hasChangeType()) {
+                  printRecordChange(context, item);
                   if (++seen[0] == count) {
                     throw new CountReachedException();
                   }
@@ -103,17 +103,17 @@ public final class WatchCommand extends BaseCommand {
     }
   }
 
-  private static void printChange(CliContext context, ObjectNode item) {
+  private static void printRecordChange(CliContext context, ObjectNode item) {
     if (context.isJson()) {
-      context.printVersionedJson(item);
+      context.printJsonWithFormatVersion(item);
     } else {
-      context.printUtf8(formatChange(new RecordChangeView(item)) + "\n");
+      context.printUtf8(formatRecordChange(new RecordChangeView(item)) + "\n");
     }
     context.flush();
   }
 
-  static String formatChange(RecordChangeView item) {
-    String op = item.operationName();
+  static String formatRecordChange(RecordChangeView item) {
+    String op = item.changeType();
     String location =
         switch (op) {
           case "restored" -> "all records";

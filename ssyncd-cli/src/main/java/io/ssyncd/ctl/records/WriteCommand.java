@@ -85,7 +85,8 @@ public final class WriteCommand extends BaseCommand {
     } else {
       kinds.add(kindOrAll);
     }
-    ScopeArgument.parse(scope, kindOrAll).ifPresent(name -> request.put("scope", name));
+    ScopeArgument.parseFarmTableOrMapName(scope, kindOrAll)
+        .ifPresent(name -> request.put("scope", name));
     request.put("dryRun", dryRun).put("lastKnown", lastKnown).put("force", force);
     DaemonResponse response = context.sendLongRunningRequest(request, "writing");
     if (context.isJson()) {
@@ -93,7 +94,7 @@ public final class WriteCommand extends BaseCommand {
     } else {
       WriteReportPrinter.print(response, kinds, context);
     }
-    if (new WriteResponse(response.result()).usedLocalReplica() && !lastKnown) {
+    if (new WriteResponse(response.result()).usedLocalReplicaWithoutQuorum() && !lastKnown) {
       context
           .err()
           .println(

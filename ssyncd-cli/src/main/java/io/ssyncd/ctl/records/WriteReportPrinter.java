@@ -34,8 +34,8 @@ final class WriteReportPrinter {
 
   static void print(DaemonResponse response, ArrayNode requestedRecordKinds, CliContext context) {
     WriteResponse report = new WriteResponse(response.result());
-    if (!report.dryRun() && !context.isInteractive()) {
-      legacyResultLines(report, requestedRecordKinds, response.exitCode())
+    if (!report.isDryRun() && !context.isInteractive()) {
+      formatLegacyResultLines(report, requestedRecordKinds, response.exitCode())
           .forEach(context::printInLegacyFormat);
     }
     formatReport(report).forEach(context.err()::println);
@@ -45,14 +45,13 @@ final class WriteReportPrinter {
    * Returns one line for each record kind that says whether the write succeeded, in the wording of
    * the legacy C++ ssyncdctl.
    */
-  static List<String> legacyResultLines(
+  static List<String> formatLegacyResultLines(
       WriteResponse report, ArrayNode requestedRecordKinds, int exitCode) {
     return recordKindsCoveredByReport(report, requestedRecordKinds).stream()
         .map(
             kind ->
-                legacyResultLine(
-                    kind,
-                    exitCode == ExitCode.OK || succeededForKindDespitePartialFailure(report, kind)))
+                formatLegacyResultLine(
+                    kind, exitCode == ExitCode.OK || kindSucceededInPartialWrite(report, kind)))
         .toList();
   }
 
@@ -64,12 +63,12 @@ final class WriteReportPrinter {
       WriteResponse report, ArrayNode requestedRecordKinds) {
     Set<String> written = new LinkedHashSet<>();
     requestedRecordKinds.forEach(kind -> written.add(kind.asText()));
-    report.reportsPerFarmOrTable().forEach(scope -> written.add(scope.recordKind()));
+    report.writeReportsPerFarmOrTable().forEach(scope -> written.add(scope.recordKind()));
     written.addAll(report.errorCountsByRecordKind().keySet());
     return written;
   }
 
-  private static String legacyResultLine(String kind, boolean succeeded) {
+  private static String formatLegacyResultLine(String kind, boolean succeeded) {
     return switch (kind) {
       case RecordKindArgument.HTTP ->
           succeeded ? "http session data written correclty" : "error writing http session data";
@@ -80,14 +79,14 @@ final class WriteReportPrinter {
     };
   }
 
-  private static boolean succeededForKindDespitePartialFailure(WriteResponse report, String kind) {
+  private static boolean kindSucceededInPartialWrite(WriteResponse report, String kind) {
     if (!report.writeOutcome().equals("partial")) {
       return false;
     }
     if (hasError(report, kind)) {
       return false;
     }
-    for (ScopeReportView scope : report.reportsPerFarmOrTable()) {
+    for (ScopeReportView scope : report.writeReportsPerFarmOrTable()) {
       if (scope.recordKind().equals(kind)
           && (scope.refusedRecordCount().orElse(0) > 0
               || scope.mismatchedRecordCountAfterWrite().orElse(0) > 0)) {
@@ -133,21 +132,21 @@ final class WriteReportPrinter {
         String.format(
             "%s%s: log index %d, took %d ms%s",
             report.writeOutcome(),
-            report.dryRun() ? " (dry run: nothing was changed)" : "",
+            report.isDryRun() ? " (dry run: nothing was changed)" : "",
             report.logIndex(),
             report.durationMs(),
-            report.usedLocalReplica()
+            report.usedLocalReplicaWithoutQuorum()
                 ? "; the records come from the local replica, which was last known to be up to date"
                     + " "
-                    + formatAge(report.millisSinceLocalReplicaWasUpToDate())
+                    + formatAge(report.localReplicaStalenessMs())
                 : ""));
-    for (ScopeReportView scope : report.reportsPerFarmOrTable()) {
+    for (ScopeReportView scope : report.writeReportsPerFarmOrTable()) {
       lines.add(
           scope.recordKind()
               + " "
               + TerminalEscaper.escape(scope.farmOrTableName())
               + ": "
-              + formatCounts(scope, report.dryRun()));
+              + formatRecordCounts(scope, report.isDryRun()));
       for (Map.Entry<String, Long> reason : scope.refusalCountsByReason().entrySet()) {
         boolean expired = reason.getKey().equals("expired");
         lines.add(
@@ -164,14 +163,14 @@ final class WriteReportPrinter {
     return lines;
   }
 
-  private static String formatCounts(ScopeReportView scope, boolean dryRun) {
+  private static String formatRecordCounts(ScopeReportView scope, boolean dryRun) {
     return scope.writtenRecordCount().orElse(0)
         + (dryRun ? " to write" : " written")
-        + formatCountIfPositive(scope.unchangedRecordCount(), "already present")
+        + formatCountIfPositive(scope.alreadyPresentRecordCount(), "already present")
         + formatCountIfPositive(scope.removedRecordCount(), dryRun ? "to remove" : "removed")
         + formatCountIfPositive(scope.refusedRecordCount(), "refused")
         + formatCountIfPositive(scope.mismatchedRecordCountAfterWrite(), "failed verification")
-        + formatCountIfPositive(scope.localOnlyRecordCount(), "found only on this host");
+        + formatCountIfPositive(scope.unreplicatedLocalRecordCount(), "found only on this host");
   }
 
   private static String formatCountIfPositive(OptionalLong count, String label) {
@@ -182,13 +181,13 @@ final class WriteReportPrinter {
    * Appends the changes that a dry run would make. The daemon lists only some of them, so a last
    * line such as "and 5 more" counts the rest.
    */
-  private static void appendPlannedChanges(ScopeReportView scope, List<String> lines) {
-    List<String> planned = scope.changesPlannedByDryRun();
+  private static void appendPlannedChanges(ScopeReportView writeReport, List<String> lines) {
+    List<String> planned = writeReport.changesPlannedByDryRun();
     planned.forEach(each -> lines.add("  would " + TerminalEscaper.escape(each)));
     long all =
-        scope.writtenRecordCount().orElse(0)
-            + scope.removedRecordCount().orElse(0)
-            + scope.localOnlyRecordCount().orElse(0);
+        writeReport.writtenRecordCount().orElse(0)
+            + writeReport.removedRecordCount().orElse(0)
+            + writeReport.unreplicatedLocalRecordCount().orElse(0);
     if (!planned.isEmpty() && all > planned.size()) {
       lines.add("  and " + (all - planned.size()) + " more");
     }

@@ -30,8 +30,8 @@ final class SnapshotAbandonCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = context.sendRequest(CliContext.newRequest("snapshot-abandon"));
     if (context.isJson()) {
-      context.printVersionedJson(response.result());
-    } else if (!new SnapshotResponse(response.result()).wasInterruptedRestoreDiscarded()) {
+      context.printJsonWithFormatVersion(response.result());
+    } else if (!new SnapshotResponse(response.result()).wasPartialRestoreDataDiscarded()) {
       context.err().println("There is no unfinished restore to discard.");
     }
     return response.exitCode();

@@ -77,7 +77,7 @@ final class SnapshotRestoreCommand extends BaseCommand {
               "restored "
                   + SavedSnapshotFile.describe(restored)
                   + "; records kept because they are newer than the file: "
-                  + restored.keptNewerRecordCount());
+                  + restored.countOfRecordsNewerThanSnapshot());
     }
     return response.exitCode();
   }

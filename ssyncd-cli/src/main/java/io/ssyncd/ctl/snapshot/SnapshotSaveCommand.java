@@ -72,7 +72,7 @@ final class SnapshotSaveCommand extends BaseCommand {
               Objects.requireNonNull(target.getParent()), target.getFileName() + ".", ".part");
       DaemonResponse response = downloadSnapshot(context, temporaryFile);
       SavedTable unused =
-          SavedSnapshotFile.readWithoutWrappingIoErrors(temporaryFile, record -> {});
+          SavedSnapshotFile.readAndVerifyPropagatingIoErrors(temporaryFile, record -> {});
       Files.move(
           temporaryFile,
           target,

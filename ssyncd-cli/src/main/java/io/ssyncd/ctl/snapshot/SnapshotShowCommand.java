@@ -3,7 +3,7 @@ package io.ssyncd.ctl.snapshot;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.cli.response.ScopeCount;
+import io.ssyncd.cli.response.FarmOrTableRecordCount;
 import io.ssyncd.cli.response.SnapshotResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
@@ -77,7 +77,7 @@ final class SnapshotShowCommand extends BaseCommand {
             TextGrid.leftAlignedColumn("KIND", 8),
             TextGrid.leftAlignedColumn(FarmAndTableStatusText.HEADING, 48),
             TextGrid.rightAlignedColumn("RECORDS", 12));
-    for (ScopeCount each : saved.recordCountsPerFarmOrTable()) {
+    for (FarmOrTableRecordCount each : saved.recordCountsPerFarmOrTable()) {
       grid.addRow(each.recordKind(), each.farmOrTableName(), each.recordCount());
     }
     return SavedSnapshotFile.describe(saved)

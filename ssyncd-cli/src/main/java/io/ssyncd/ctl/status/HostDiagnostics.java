@@ -110,7 +110,7 @@ final class HostDiagnostics {
         InputStream in = child.process().getInputStream()) {
       child.killAfter(COMMAND_TIMEOUT);
       String text = new String(in.readNBytes(MAX_BYTES), StandardCharsets.UTF_8);
-      if (child.hasTimedOut()) {
+      if (child.hasKillTimeoutExpired()) {
         throw new IOException(
             command.get(0) + " did not exit within " + COMMAND_TIMEOUT.toSeconds() + " s");
       }

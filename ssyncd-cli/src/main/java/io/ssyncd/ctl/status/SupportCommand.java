@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.cli.response.SupportResult;
+import io.ssyncd.cli.response.SupportArchiveResult;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -133,7 +133,7 @@ public final class SupportCommand extends BaseCommand {
       throw new ControlException(
           ExitCode.CANNOT_CREATE, "cannot-create", target + " already exists.");
     } catch (IOException e) {
-      String cleanupNote = archiveCreated ? deleteIncompleteArchive(target) : "";
+      String cleanupNote = archiveCreated ? deletePartialArchiveOrDescribeFailure(target) : "";
       throw new ControlException(
           ExitCode.CANNOT_CREATE,
           "cannot-create",
@@ -141,14 +141,14 @@ public final class SupportCommand extends BaseCommand {
     }
     return context.printResponse(
         new DaemonResponse(ExitCode.OK, result),
-        json -> SupportCommand.formatResult(new SupportResult(json)));
+        json -> SupportCommand.formatResult(new SupportArchiveResult(json)));
   }
 
   /**
    * Deletes a partly written archive, because an existing file would make the next attempt fail.
    * Returns an empty string on success, or else a sentence to append to the error message.
    */
-  private static String deleteIncompleteArchive(Path target) {
+  private static String deletePartialArchiveOrDescribeFailure(Path target) {
     try {
       Files.deleteIfExists(target);
       return "";
@@ -161,10 +161,10 @@ public final class SupportCommand extends BaseCommand {
     return Instant.now().truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:Z]", "");
   }
 
-  private static String formatResult(SupportResult result) {
+  private static String formatResult(SupportArchiveResult result) {
     StringBuilder out = new StringBuilder(result.archivePath() + "\n");
     result
-        .errorsByArchiveEntry()
+        .collectionErrorsByArchiveEntry()
         .forEach(
             (part, reason) ->
                 out.append("Could not collect " + part + ": ")

@@ -1,11 +1,11 @@
 package io.ssyncd.ctl.view;
 
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.cli.response.DataActionResponse;
 import io.ssyncd.cli.response.DataStatusResponse;
 import io.ssyncd.cli.response.DataStatusResponse.DatasetReplica;
 import io.ssyncd.cli.response.DataStatusResponse.DatasetSnapshotView;
 import io.ssyncd.cli.response.DataStatusResponse.DatasetView;
+import io.ssyncd.cli.response.DatasetCommandResponse;
 import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.TimeText;
 import io.ssyncd.ctl.terminal.WordWrapper;
@@ -27,14 +27,14 @@ public final class DatasetText {
 
   private static String formatDataset(DatasetView dataset) {
     StringBuilder out = new StringBuilder();
-    if (dataset.isReplicationStarted()) {
+    if (dataset.hasReplicationBeenStarted()) {
       out.append(
           WordWrapper.wrap(
               "",
               "  ",
               formatWhereDatasetIsWritable(dataset) + formatNewestSnapshot(dataset.snapshots())));
-      if (!dataset.reasonForBecomingWritable().isEmpty()) {
-        out.append(WordWrapper.wrap("  ", "  ", dataset.reasonForBecomingWritable()));
+      if (!dataset.howDatasetBecameWritable().isEmpty()) {
+        out.append(WordWrapper.wrap("  ", "  ", dataset.howDatasetBecameWritable()));
       }
       if (!dataset.replicas().isEmpty()) {
         out.append('\n').append(replicaTable(dataset));
@@ -57,7 +57,7 @@ public final class DatasetText {
                   + name
                   + ". Run ssyncdctl status on that member for the reason."));
     }
-    for (String name : dataset.preservedDivergedCopyNames()) {
+    for (String name : dataset.preservedCopyNames()) {
       out.append(WordWrapper.wrap("! Preserved copy on this host: ", "  ", name));
     }
     return out.toString();
@@ -65,7 +65,7 @@ public final class DatasetText {
 
   private static String formatWhereDatasetIsWritable(DatasetView dataset) {
     String name = dataset.name();
-    if (!dataset.isReplicationStarted()) {
+    if (!dataset.hasReplicationBeenStarted()) {
       return name + ": NOT STARTED";
     }
     return name
@@ -114,7 +114,7 @@ public final class DatasetText {
   /** Returns a one-sentence summary of a dataset for {@code ssyncdctl status}. */
   static String formatSummary(DatasetView dataset) {
     StringBuilder out = new StringBuilder(formatWhereDatasetIsWritable(dataset));
-    if (dataset.isReplicationStarted()) {
+    if (dataset.hasReplicationBeenStarted()) {
       for (DatasetReplica copy : dataset.replicas()) {
         String state = copy.state();
         out.append("; ")
@@ -136,14 +136,15 @@ public final class DatasetText {
    * @param actionDescription the words between the dataset's name and the snapshot's name, such as
    *     "the newest snapshot of the dataset is"
    */
-  public static String formatSnapshotResult(DataActionResponse result, String actionDescription) {
+  public static String formatSnapshotResult(
+      DatasetCommandResponse result, String actionDescription) {
     return WordWrapper.wrap(
         "", "  ", result.datasetName() + ": " + actionDescription + " " + result.snapshotName());
   }
 
   /** Formats the output of {@code ssyncdctl data drop}. */
-  public static String formatDropResult(DataActionResponse result) {
-    String actionLabel = result.dryRun() ? "would destroy " : "destroyed ";
+  public static String formatDropResult(DatasetCommandResponse result) {
+    String actionLabel = result.isDryRun() ? "would destroy " : "destroyed ";
     StringBuilder out = new StringBuilder();
     result
         .destroyedCopyNames()

@@ -42,14 +42,14 @@ public final class DiffText {
           scope.recordCountOnSecondMember(),
           scope.comparisonResult());
     }
-    for (String rest : diff.differencesOtherThanRecords()) {
+    for (String rest : diff.nonRecordStateDifferences()) {
       appendLine(out, "%s", TerminalEscaper.escape(rest));
     }
     for (RecordPair record : diff.differingRecords()) {
       RecordView one = record.recordOnFirstMember();
       RecordView two = record.recordOnSecondMember();
       appendLine(out, "");
-      appendLine(out, "%s", formatRecordKey(one.isRecordMissing() ? two : one));
+      appendLine(out, "%s", formatRecordKey(one.isAbsentOnMember() ? two : one));
       appendLine(out, "  %s: %s", first, formatRecordValue(one));
       appendLine(out, "  %s: %s", second, formatRecordValue(two));
     }
@@ -66,7 +66,7 @@ public final class DiffText {
     if (!record.hasKey()) {
       return scope + record.address();
     }
-    String name = record.hasSecretKeyAlias() ? ", session " + record.keyAlias() : "";
+    String name = record.hasAliasForHiddenKey() ? ", session " + record.keyAlias() : "";
     return scope
         + (record.hasListener()
             ? TerminalEscaper.escape(SessionLocationText.describeListenerAndService(record))
@@ -78,11 +78,11 @@ public final class DiffText {
   }
 
   private static String formatRecordValue(RecordView record) {
-    if (record.isRecordMissing()) {
+    if (record.isAbsentOnMember()) {
       return "-";
     }
-    if (record.hasFormattedValue()) {
-      return TerminalEscaper.escape(record.formattedValue());
+    if (record.hasValueAsDisplayText()) {
+      return TerminalEscaper.escape(record.valueAsDisplayText());
     }
     if (record.hasPacketTimestamps()) {
       return "ttl "

@@ -1,9 +1,9 @@
 package io.ssyncd.ctl.view;
 
+import io.ssyncd.cli.response.IngestStatusView;
 import io.ssyncd.cli.response.ScopeView;
-import io.ssyncd.cli.response.SourceView;
 import io.ssyncd.cli.response.StatusResponse;
-import io.ssyncd.cli.response.StatusResponse.LocalWriteStatus;
+import io.ssyncd.cli.response.StatusResponse.PoundOrKernelWriteStatus;
 import io.ssyncd.cli.response.WriteResponse.ScopeReportView;
 import io.ssyncd.ctl.args.RecordKindArgument;
 import io.ssyncd.ctl.args.RecordKindLabels;
@@ -42,7 +42,7 @@ public final class FarmAndTableStatusText {
     FarmAndTableStatusText text = new FarmAndTableStatusText(status, now, maxRows);
     text.appendFarmAndTableList(verbose);
     if (verbose) {
-      text.appendLastWriteResults();
+      text.appendLastWriteResultPerFarmOrTable();
     }
     return text.out.toString();
   }
@@ -55,11 +55,14 @@ public final class FarmAndTableStatusText {
    * @param localWriteStatus the status of writing replicated records to the local Pound or kernel
    */
   private record FarmOrTableRow(
-      String name, long recordCount, SourceView source, LocalWriteStatus localWriteStatus) {
+      String name,
+      long recordCount,
+      IngestStatusView source,
+      PoundOrKernelWriteStatus localWriteStatus) {
     boolean hasProblem() {
       return !source.isMissingFromResponse()
-          && source.isReplicationStarted()
-          && (!source.connected() || localWriteStatus.hasLastError());
+          && source.isReplicationEnabled()
+          && (!source.isPoundOrKernelReachable() || localWriteStatus.hasLastWriteError());
     }
   }
 
@@ -96,13 +99,13 @@ public final class FarmAndTableStatusText {
     if (row.source().isMissingFromResponse()) {
       return "";
     }
-    if (!row.source().isReplicationStarted()) {
+    if (!row.source().isReplicationEnabled()) {
       return "replication stopped";
     }
-    if (!row.source().connected()) {
+    if (!row.source().isPoundOrKernelReachable()) {
       return "NOT CONNECTED";
     }
-    return row.localWriteStatus().hasLastError() ? "WRITE FAILED; see --verbose" : "OK";
+    return row.localWriteStatus().hasLastWriteError() ? "WRITE FAILED; see --verbose" : "OK";
   }
 
   private TextGrid buildDetailTable(List<FarmOrTableRow> rows) {
@@ -120,10 +123,10 @@ public final class FarmAndTableStatusText {
       grid.addRow(
           row.name(),
           row.recordCount(),
-          !hasSource ? "" : row.source().connected() ? "up" : "DOWN",
+          !hasSource ? "" : row.source().isPoundOrKernelReachable() ? "up" : "DOWN",
           !hasSource ? "" : formatReplicationStateCell(row.source()),
           !hasSource ? "" : row.localWriteStatus().state(),
-          hasSource ? MembersText.numberOrDash(row.source().eventCount()) : "",
+          hasSource ? MembersText.numberOrDash(row.source().observedChangeCount()) : "",
           hasSource ? TimeText.formatAgo(row.localWriteStatus().lastWriteTime(), now) : "");
     }
     return grid;
@@ -133,7 +136,7 @@ public final class FarmAndTableStatusText {
    * Returns whether a status entry stands for all xt_recent tables or all nftables maps, rather
    * than for a single farm, table or map.
    */
-  static boolean representsAllTablesOrMaps(ScopeView statusEntry) {
+  static boolean isEntryForAllTablesOrMaps(ScopeView statusEntry) {
     return statusEntry.farmOrTableName().equals(Feed.ALL_TABLES)
         && !statusEntry.recordKind().equals(RecordKindArgument.HTTP);
   }
@@ -144,16 +147,16 @@ public final class FarmAndTableStatusText {
    */
   static String formatFarmOrTableName(ScopeView statusEntry) {
     String kind = statusEntry.recordKind();
-    return representsAllTablesOrMaps(statusEntry)
-        ? kind + " (" + RecordKindLabels.of(kind).allFarmsOrTablesLabel() + ")"
+    return isEntryForAllTablesOrMaps(statusEntry)
+        ? kind + " (" + RecordKindLabels.forRecordKind(kind).allFarmsOrTablesLabel() + ")"
         : ReplicationRates.formatKindAndFarmOrTableName(statusEntry);
   }
 
-  private static String formatReplicationStateCell(SourceView source) {
+  private static String formatReplicationStateCell(IngestStatusView source) {
     if (source.isReplicatingLocalChanges()) {
       return "yes";
     }
-    return source.isReplicationStarted() ? "no" : "stopped";
+    return source.isReplicationEnabled() ? "no" : "stopped";
   }
 
   private List<FarmOrTableRow> buildRows() {
@@ -165,15 +168,15 @@ public final class FarmAndTableStatusText {
       }
     }
     List<FarmOrTableRow> rows = new ArrayList<>();
-    List<SourceView> sources = status.localChangeSourceStatuses();
+    List<IngestStatusView> sources = status.ingestStatuses();
     for (int i = 0; i < sources.size(); i++) {
-      SourceView source = sources.get(i);
+      IngestStatusView source = sources.get(i);
       String kind = source.recordKind();
       String name = ReplicationRates.formatKindAndFarmOrTableName(source);
       Long records = unlistedCounts.remove(name);
       // A status entry may cover all xt_recent tables or all nftables maps together. In that case,
       // the row shows the total record count of those tables or maps.
-      boolean all = representsAllTablesOrMaps(source);
+      boolean all = isEntryForAllTablesOrMaps(source);
       rows.add(
           new FarmOrTableRow(
               formatFarmOrTableName(source),
@@ -187,7 +190,10 @@ public final class FarmAndTableStatusText {
         (name, records) ->
             rows.add(
                 new FarmOrTableRow(
-                    name, records, SourceView.emptyView(), LocalWriteStatus.emptyView())));
+                    name,
+                    records,
+                    IngestStatusView.emptyView(),
+                    PoundOrKernelWriteStatus.emptyView())));
     return rows;
   }
 
@@ -200,15 +206,15 @@ public final class FarmAndTableStatusText {
   }
 
   private void appendUnreplicatedSessionNotes() {
-    for (SourceView source : status.localChangeSourceStatuses()) {
-      if (source.unreplicatedPreexistingRecordCount() > 0) {
+    for (IngestStatusView source : status.ingestStatuses()) {
+      if (source.recordCountNotAdoptedAtPromotion() > 0) {
         out.append(
             WordWrapper.wrap(
                 "",
                 "  ",
                 ReplicationRates.formatKindAndFarmOrTableName(source)
                     + ": "
-                    + source.unreplicatedPreexistingRecordCount()
+                    + source.recordCountNotAdoptedAtPromotion()
                     + " sessions that were on this host before it became leader are not replicated"
                     + " until their clients send another request."));
       }
@@ -218,7 +224,7 @@ public final class FarmAndTableStatusText {
   /**
    * Appends the result of the last write to each farm, table or map, followed by any write errors.
    */
-  private void appendLastWriteResults() {
+  private void appendLastWriteResultPerFarmOrTable() {
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn("LAST WRITE", 20),
@@ -229,14 +235,14 @@ public final class FarmAndTableStatusText {
             TextGrid.rightAlignedColumn("REFUSED", 7),
             TextGrid.rightAlignedColumn("MISMATCH", 8));
     int rows = 0;
-    for (LocalWriteStatus sink : status.localWriteStatuses()) {
-      for (ScopeReportView report : sink.lastWriteReports()) {
+    for (PoundOrKernelWriteStatus sink : status.localWriteStatuses()) {
+      for (ScopeReportView report : sink.lastWriteReportsPerFarmOrTable()) {
         if (rows++ < maxRows) {
           grid.addRow(
               TimeText.formatTimestamp(sink.lastWriteTime()),
               ReplicationRates.formatKindAndFarmOrTableName(report),
               MembersText.numberOrDash(report.writtenRecordCount()),
-              MembersText.numberOrDash(report.unchangedRecordCount()),
+              MembersText.numberOrDash(report.alreadyPresentRecordCount()),
               MembersText.numberOrDash(report.removedRecordCount()),
               MembersText.numberOrDash(report.refusedRecordCount()),
               MembersText.numberOrDash(report.mismatchedRecordCountAfterWrite()));
@@ -249,8 +255,8 @@ public final class FarmAndTableStatusText {
     if (rows > 0) {
       out.append('\n').append(grid);
     }
-    for (LocalWriteStatus sink : status.localWriteStatuses()) {
-      if (sink.hasLastError()) {
+    for (PoundOrKernelWriteStatus sink : status.localWriteStatuses()) {
+      if (sink.hasLastWriteError()) {
         out.append(
             WordWrapper.wrap(
                 "",
@@ -260,7 +266,7 @@ public final class FarmAndTableStatusText {
                     + " has failed since "
                     + TimeText.formatTimestamp(sink.lastStateChangeTime())
                     + ": "
-                    + sink.lastError()));
+                    + sink.lastWriteError()));
       }
     }
   }

@@ -69,7 +69,7 @@ public final class FileSetText {
 
   private static String formatVersion(FileSetVersionView version) {
     String note = version.operatorComment();
-    return version.number()
+    return version.versionNumber()
         + " from "
         + version.author()
         + " at "
@@ -154,10 +154,10 @@ public final class FileSetText {
     for (FileSetVersionView version : history.versions()) {
       if (rows++ < MAX_ROWS) {
         String note = version.operatorComment();
-        String reason = version.failureReason();
+        String reason = version.refusalOrRollbackReason();
         out.append(
             WordWrapper.wrap(
-                ColumnText.alignRight(version.numberText(), 10)
+                ColumnText.alignRight(version.versionNumberAsText(), 10)
                     + "  "
                     + TimeText.formatTimestamp(version.publishedAt())
                     + "  "
@@ -178,14 +178,14 @@ public final class FileSetText {
   }
 
   private static String formatVersionState(FileSetVersionView version, long currentVersionNumber) {
-    if (version.number() == currentVersionNumber) {
+    if (version.versionNumber() == currentVersionNumber) {
       return "LIVE";
     }
     return switch (version.state()) {
       case "staged" -> "being checked";
       case "live" -> "being reloaded";
       case "back" -> "rolled back";
-      case "dropped" -> version.failureReason().isEmpty() ? "dry run" : "refused";
+      case "dropped" -> version.refusalOrRollbackReason().isEmpty() ? "dry run" : "refused";
       default -> "was live";
     };
   }

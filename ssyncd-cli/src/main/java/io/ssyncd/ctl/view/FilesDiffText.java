@@ -28,7 +28,7 @@ public final class FilesDiffText {
   }
 
   private static String formatFiles(FilesDiffResponse diff) {
-    String baseline = diff.baselineMemberOrVersion();
+    String baseline = diff.memberOrVersionComparedWith();
     if (diff.files().isEmpty()) {
       return "No differences"
           + (baseline.isEmpty() ? "" : " from " + formatComparisonTarget(baseline))

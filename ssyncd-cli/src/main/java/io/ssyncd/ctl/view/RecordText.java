@@ -52,6 +52,6 @@ public final class RecordText {
           + " to "
           + TimeText.formatTimestamp(record.lastSeenMs());
     }
-    return TerminalEscaper.decodeByteStringAsUtf8(record.formattedValue());
+    return TerminalEscaper.decodeByteStringAsUtf8(record.valueAsDisplayText());
   }
 }

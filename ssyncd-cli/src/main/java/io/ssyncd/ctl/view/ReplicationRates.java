@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.view;
 
+import io.ssyncd.cli.response.IngestStatusView;
 import io.ssyncd.cli.response.ScopeView;
-import io.ssyncd.cli.response.SourceView;
 import io.ssyncd.cli.response.TopResponse;
 import io.ssyncd.ctl.terminal.ColumnText;
 import java.time.Duration;
@@ -30,12 +30,14 @@ public record ReplicationRates(
     double seconds = Math.max(1e-3, interval.toNanos() / 1e9);
     Map<String, Long> earlier = new HashMap<>();
     before
-        .localChangeSourceStatuses()
+        .ingestStatuses()
         .forEach(
-            feed -> earlier.put(formatKindAndFarmOrTableName(feed), feed.eventCount().orElse(0)));
+            feed ->
+                earlier.put(
+                    formatKindAndFarmOrTableName(feed), feed.observedChangeCount().orElse(0)));
     Map<String, Double> events = new HashMap<>();
-    for (SourceView feed : after.localChangeSourceStatuses()) {
-      long now = feed.eventCount().orElse(0);
+    for (IngestStatusView feed : after.ingestStatuses()) {
+      long now = feed.observedChangeCount().orElse(0);
       events.put(
           formatKindAndFarmOrTableName(feed),
           increasePerSecond(

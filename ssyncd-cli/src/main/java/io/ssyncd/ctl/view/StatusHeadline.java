@@ -70,7 +70,7 @@ final class StatusHeadline {
     for (MemberView member : status.members()) {
       String name = ColumnText.abbreviateName(member.name());
       boolean isLeader = status.isLeader(member);
-      Optional<ComponentReadiness> problem = ReadinessSummary.worstProblem(member);
+      Optional<ComponentReadiness> problem = ReadinessSummary.worstReadinessProblem(member);
       if (!member.reachable()) {
         faults.add(name + " is unreachable.");
       } else if (ReadinessSummary.isInMaintenance(member)) {

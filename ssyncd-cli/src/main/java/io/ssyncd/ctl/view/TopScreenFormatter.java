@@ -2,10 +2,10 @@ package io.ssyncd.ctl.view;
 
 import io.ssyncd.cli.SessionLocationText;
 import io.ssyncd.cli.StatusSummary;
+import io.ssyncd.cli.response.FarmOrTableRecordCount;
+import io.ssyncd.cli.response.IngestStatusView;
 import io.ssyncd.cli.response.MemberView;
-import io.ssyncd.cli.response.ScopeCount;
 import io.ssyncd.cli.response.ScopeView;
-import io.ssyncd.cli.response.SourceView;
 import io.ssyncd.cli.response.TopResponse;
 import io.ssyncd.cli.response.TopResponse.LeaderChangeView;
 import io.ssyncd.cli.response.TopResponse.RecordCountPerBackend;
@@ -134,24 +134,24 @@ public final class TopScreenFormatter {
    * @param source the status of reading changes from the local Pound or kernel; all its fields are
    *     missing if this member has no such status
    */
-  private record FarmOrTableRow(ScopeView scope, long recordCount, SourceView source) {}
+  private record FarmOrTableRow(ScopeView scope, long recordCount, IngestStatusView source) {}
 
   private List<FarmOrTableRow> buildRowsSortedByRecordCount() {
-    Map<String, SourceView> feeds = new HashMap<>();
-    top.localChangeSourceStatuses()
+    Map<String, IngestStatusView> feeds = new HashMap<>();
+    top.ingestStatuses()
         .forEach(feed -> feeds.put(ReplicationRates.formatKindAndFarmOrTableName(feed), feed));
     List<FarmOrTableRow> all = new ArrayList<>();
-    for (ScopeCount scope : top.recordCountsPerFarmOrTable()) {
-      SourceView feed = feeds.remove(ReplicationRates.formatKindAndFarmOrTableName(scope));
+    for (FarmOrTableRecordCount scope : top.recordCountsPerFarmOrTable()) {
+      IngestStatusView feed = feeds.remove(ReplicationRates.formatKindAndFarmOrTableName(scope));
       all.add(
           new FarmOrTableRow(
-              scope, scope.recordCount(), feed == null ? SourceView.emptyView() : feed));
+              scope, scope.recordCount(), feed == null ? IngestStatusView.emptyView() : feed));
     }
-    for (SourceView feed : feeds.values()) {
+    for (IngestStatusView feed : feeds.values()) {
       all.add(
           new FarmOrTableRow(
               feed,
-              FarmAndTableStatusText.representsAllTablesOrMaps(feed)
+              FarmAndTableStatusText.isEntryForAllTablesOrMaps(feed)
                   ? totalRecordsOfKind(feed.recordKind())
                   : 0,
               feed));
@@ -164,7 +164,7 @@ public final class TopScreenFormatter {
 
   private long totalRecordsOfKind(String kind) {
     long total = 0;
-    for (ScopeCount scope : top.recordCountsPerFarmOrTable()) {
+    for (FarmOrTableRecordCount scope : top.recordCountsPerFarmOrTable()) {
       total += scope.recordKind().equals(kind) ? scope.recordCount() : 0;
     }
     return total;
@@ -174,7 +174,7 @@ public final class TopScreenFormatter {
    * Returns the column heading, which depends on whether the rows hold backend addresses (farms),
    * packet marks (nftables maps) or both.
    */
-  private static String backendColumnHeading(List<RecordCountPerBackend> backends) {
+  private static String chooseBackendOrMarkHeading(List<RecordCountPerBackend> backends) {
     long marks =
         backends.stream().filter(backend -> backend.nftElementValue().startsWith("0x")).count();
     return marks == 0 ? "BACKEND" : marks == backends.size() ? "MARK" : "BACKEND OR MARK";
@@ -189,17 +189,17 @@ public final class TopScreenFormatter {
             TextGrid.leftAlignedColumn("INGEST", 7),
             TextGrid.rightAlignedColumn("EVENTS/S", 12));
     for (FarmOrTableRow row : rows.subList(0, Math.min(maxRows, rows.size()))) {
-      SourceView feed = row.source();
-      boolean hasSourceStatus = feed.hasConnectionStatus();
+      IngestStatusView feed = row.source();
+      boolean hasSourceStatus = feed.hasPoundOrKernelReachability();
       grid.addRow(
           FarmAndTableStatusText.formatFarmOrTableName(row.scope()),
           row.recordCount(),
-          !hasSourceStatus ? "" : feed.connected() ? "up" : "DOWN",
+          !hasSourceStatus ? "" : feed.isPoundOrKernelReachable() ? "up" : "DOWN",
           !hasSourceStatus
               ? ""
               : feed.isReplicatingLocalChanges()
                   ? "yes"
-                  : feed.isReplicationStarted() ? "no" : "stopped",
+                  : feed.isReplicationEnabled() ? "no" : "stopped",
           hasSourceStatus
               ? ReplicationRates.formatRate(
                   rates
@@ -221,7 +221,7 @@ public final class TopScreenFormatter {
             TextGrid.leftAlignedColumn("FARM OR MAP", 23),
             TextGrid.leftAlignedColumn("PORT", 5),
             TextGrid.leftAlignedColumn("SERVICE", 16),
-            TextGrid.leftAlignedColumn(backendColumnHeading(backends), 24),
+            TextGrid.leftAlignedColumn(chooseBackendOrMarkHeading(backends), 24),
             TextGrid.rightAlignedColumn("RECORDS", 8));
     int rows = 0;
     for (RecordCountPerBackend backend : backends) {
@@ -269,8 +269,8 @@ public final class TopScreenFormatter {
         + (change.millisWithoutLeader() > 0
             ? ", no leader for " + change.millisWithoutLeader() + " ms"
             : "")
-        + (change.hasReplicationStartDelay()
-            ? ", ready after " + change.replicationStartDelayMs() + " ms"
+        + (change.hasMillisUntilIngestStarted()
+            ? ", ready after " + change.millisUntilIngestStarted() + " ms"
             : "");
   }
 }

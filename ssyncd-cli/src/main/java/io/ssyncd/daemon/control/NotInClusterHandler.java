@@ -8,7 +8,7 @@ import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.json.StatusJson;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningSubjects;
+import io.ssyncd.node.warning.WarningSubjectNames;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.function.Supplier;
@@ -83,12 +83,12 @@ public final class NotInClusterHandler implements ControlRequestDispatcher {
     node.put("commitIndex", 0).put("appliedIndex", 0).putNull("digest");
     node.putArray("members");
     ObjectNode sessions = node.putObject("sessions");
-    StatusJson.recordKindsListedEvenIfEmpty().forEach(sessions::putObject);
+    StatusJson.recordKindsAlwaysListedInJson().forEach(sessions::putObject);
     node.putArray("sinks");
     node.putArray("sources");
     node.putArray("queues");
     Warning warning =
-        WarningSubjects.addDefaultMemberAndSubject(
+        WarningSubjectNames.addDefaultMemberAndSubject(
             new Warning(warningCode, waitReason.get()), name);
     node.putArray("warnings").add(WarningsJson.encode(warning));
     return node;

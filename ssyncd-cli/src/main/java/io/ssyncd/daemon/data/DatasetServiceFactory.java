@@ -3,9 +3,9 @@ package io.ssyncd.daemon.data;
 import io.ssyncd.daemon.control.api.OptionalService;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
-import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.DatasetApplicationControl;
+import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.cluster.DatasetClusterService;
 import io.ssyncd.data.disk.DatasetDrivers;
 import io.ssyncd.node.ClusterService;
@@ -29,7 +29,7 @@ public final class DatasetServiceFactory {
    */
   public static OptionalService create(
       Settings settings, HookRunner hooks, Consumer<ClusterService> registerService) {
-    DataConfig config = settings.data().orElseThrow();
+    DatasetReplicationConfig config = settings.data().orElseThrow();
     DatasetClusterService data =
         new DatasetClusterService(
             config,
@@ -37,7 +37,7 @@ public final class DatasetServiceFactory {
             DatasetDrivers::create,
             new HookBasedApplicationControl(hooks));
     registerService.accept(data);
-    return new DatasetDaemonIntegration(data, !config.sets().isEmpty());
+    return new DatasetControlAndMonitoring(data, !config.sets().isEmpty());
   }
 
   /**

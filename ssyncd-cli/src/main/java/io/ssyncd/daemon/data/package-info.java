@@ -1,6 +1,6 @@
 /**
  * Exposes datasets to operators through control commands, metrics and a section of the status.
- * Start with {@link DatasetDaemonIntegration}.
+ * Start with {@link DatasetControlAndMonitoring}.
  */
 @NullMarked
 package io.ssyncd.daemon.data;

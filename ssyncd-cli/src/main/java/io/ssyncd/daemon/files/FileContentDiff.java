@@ -34,8 +34,8 @@ final class FileContentDiff {
 
   private final FileSets sets;
   private final FileSet set;
-  private final FileReadPermissions before;
-  private final FileReadPermissions live;
+  private final EffectiveReadPermissions before;
+  private final EffectiveReadPermissions live;
   private final int requiredReadBits;
   private int chars;
 
@@ -44,16 +44,16 @@ final class FileContentDiff {
    *
    * @param before the baseline's file list
    * @param live this host's current file list
-   * @param requiredReadBits a mask of {@link FileReadPermissions#GROUP} and {@link
-   *     FileReadPermissions#OTHERS}. A file's contents are shown only if the file has one of these
-   *     read permissions. Pass 0 to show all contents.
+   * @param requiredReadBits a mask of {@link EffectiveReadPermissions#GROUP} and {@link
+   *     EffectiveReadPermissions#OTHERS}. A file's contents are shown only if the file has one of
+   *     these read permissions. Pass 0 to show all contents.
    */
   FileContentDiff(
       FileSets sets, FileSet set, Manifest before, Manifest live, int requiredReadBits) {
     this.sets = sets;
     this.set = set;
-    this.before = new FileReadPermissions(set.path(), before);
-    this.live = new FileReadPermissions(set.path(), live);
+    this.before = new EffectiveReadPermissions(set.path(), before);
+    this.live = new EffectiveReadPermissions(set.path(), live);
     this.requiredReadBits = requiredReadBits;
   }
 
@@ -61,7 +61,7 @@ final class FileContentDiff {
    * Adds a line diff to the file's JSON object. If the file is private or a size limit is exceeded,
    * adds the reason for omitting the diff instead. Adds nothing if the contents are equal.
    */
-  void addDiff(ObjectNode file, TreeDiff.Change change) {
+  void addLineDiffOrReasonForOmission(ObjectNode file, TreeDiff.Change change) {
     TreeEntry old = regularFileOrNull(change.before());
     TreeEntry now = regularFileOrNull(change.after());
     if (Objects.equals(contentHashOrNull(old), contentHashOrNull(now))) {
@@ -103,7 +103,7 @@ final class FileContentDiff {
   }
 
   private byte[] readFromContentStore(TreeEntry entry) throws IOException {
-    return sets.read(set.name(), Objects.requireNonNull(entry.hash()), MAX_FILE_BYTES);
+    return sets.readFileContent(set.name(), Objects.requireNonNull(entry.hash()), MAX_FILE_BYTES);
   }
 
   /**
@@ -146,7 +146,8 @@ final class FileContentDiff {
     return file == null ? 0 : file.size();
   }
 
-  private boolean isUnreadableByClient(@Nullable TreeEntry file, FileReadPermissions permissions) {
+  private boolean isUnreadableByClient(
+      @Nullable TreeEntry file, EffectiveReadPermissions permissions) {
     return file != null
         && requiredReadBits != 0
         && (permissions.effectiveReadPermissionBits(file) & requiredReadBits) == 0;

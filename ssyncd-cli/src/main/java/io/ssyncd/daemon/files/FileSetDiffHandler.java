@@ -8,13 +8,13 @@ import io.ssyncd.daemon.control.api.ControlClientCredentials;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.NotPermittedException;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.TreeEntry;
-import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.log.LogUnavailableException;
 import java.io.IOException;
 import java.util.List;
@@ -43,10 +43,10 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
   }
 
   @Override
-  void handleFileSet(FileSetStatus set, ObjectNode request, ControlResponse reply)
+  void handleRequestForExistingFileSet(FileSetStatus set, ObjectNode request, ControlResponse reply)
       throws IOException,
           InterruptedException,
-          RefusedException,
+          FileSetRefusedException,
           LogUnavailableException,
           NotPermittedException {
     String name = set.set().name();
@@ -67,15 +67,15 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
     Manifest live = readManifest(name, "", reply);
     int readers =
         access.role() == ControlAccessRole.VIEWERS
-            ? FileReadPermissions.OTHERS
-            : FileReadPermissions.GROUP | FileReadPermissions.OTHERS;
+            ? EffectiveReadPermissions.OTHERS
+            : EffectiveReadPermissions.GROUP | EffectiveReadPermissions.OTHERS;
     FileContentDiff lines =
         new FileContentDiff(sets, set.set(), before, live, reveal ? 0 : readers);
     List<TreeDiff.Change> changes = TreeDiff.findChanges(before, live);
     // Separately list the local files that cannot be replicated at present, such as files that are
     // still being written. The comparison above misses their changes, because it uses their last
     // replicated state instead of their state on disk.
-    List<WithheldPath> withheld = sets.withheldPaths().getOrDefault(name, List.of());
+    List<UnpublishablePath> withheld = sets.withheldPaths().getOrDefault(name, List.of());
     boolean equal = changes.isEmpty() && withheld.isEmpty();
     ObjectNode result =
         JsonNodeFactory.instance
@@ -86,7 +86,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
             .put("result", equal ? "equal" : "differs")
             .put("more", Math.max(0, changes.size() - MAX_FILES));
     if (!withheld.isEmpty()) {
-      result.put("withheld", WithheldPath.describe(withheld));
+      result.put("withheld", UnpublishablePath.describe(withheld));
     }
     ArrayNode files = result.putArray("files");
     for (TreeDiff.Change change : changes.subList(0, Math.min(MAX_FILES, changes.size()))) {
@@ -96,7 +96,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
       change.changedAttributes().forEach(what::add);
       file.set("before", entryJson(change.before()));
       file.set("after", entryJson(change.after()));
-      lines.addDiff(file, change);
+      lines.addLineDiffOrReasonForOmission(file, change);
     }
     reply.sendResult(equal ? ExitCode.OK : ExitCode.REFUSED, result);
   }
@@ -113,8 +113,8 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
   }
 
   private Manifest readManifest(String fileSetName, String memberOrVersion, ControlResponse reply)
-      throws IOException, InterruptedException, RefusedException, LogUnavailableException {
-    return FileSetOperationWaiter.await(
+      throws IOException, InterruptedException, FileSetRefusedException, LogUnavailableException {
+    return FileSetOperationProgressReporter.await(
         sets.manifest(fileSetName, memberOrVersion),
         () -> "reading " + (memberOrVersion.isEmpty() ? "the local files" : memberOrVersion),
         reply);

@@ -7,8 +7,8 @@ import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.files.ConflictDismissalResult;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSets;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.log.LogUnavailableException;
 import java.io.IOException;
 import java.util.List;
@@ -32,13 +32,13 @@ public final class FileSetDismissHandler implements ControlHandler {
     List<ConflictDismissalResult> results;
     try {
       results =
-          FileSetOperationWaiter.await(
+          FileSetOperationProgressReporter.await(
               sets.dismissConflictCopies(set),
               () ->
                   "waiting for the members to dismiss their conflict copies (saved local edits that"
                       + " were overwritten)",
               reply);
-    } catch (RefusedException | IllegalArgumentException e) {
+    } catch (FileSetRefusedException | IllegalArgumentException e) {
       reply.sendError(ExitCode.REFUSED, String.valueOf(e.getMessage()));
       return;
     }

@@ -5,11 +5,11 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.log.LogUnavailableException;
 import java.io.IOException;
@@ -28,8 +28,8 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
   }
 
   @Override
-  void handleFileSet(FileSetStatus set, ObjectNode request, ControlResponse reply)
-      throws IOException, InterruptedException, RefusedException, LogUnavailableException {
+  void handleRequestForExistingFileSet(FileSetStatus set, ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, FileSetRefusedException, LogUnavailableException {
     String name = set.set().name();
     String path = request.path("path").asText("");
     List<FileSetVersion> versions = sets.history(name);
@@ -52,7 +52,7 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
    */
   private List<FileSetVersion> findVersionsInWhichFileChanged(
       String fileSetName, String path, List<FileSetVersion> allVersions, ControlResponse reply)
-      throws IOException, InterruptedException, RefusedException, LogUnavailableException {
+      throws IOException, InterruptedException, FileSetRefusedException, LogUnavailableException {
     List<FileSetVersion> versions =
         allVersions.stream()
             .filter(version -> version.state() != FileSetVersion.State.DROPPED)
@@ -61,7 +61,7 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
     entries.put(0L, Optional.empty());
     for (FileSetVersion version : versions) {
       Manifest tree =
-          FileSetOperationWaiter.await(
+          FileSetOperationProgressReporter.await(
               sets.manifest(fileSetName, Long.toString(version.number())),
               () -> "reading version " + version.number(),
               reply);

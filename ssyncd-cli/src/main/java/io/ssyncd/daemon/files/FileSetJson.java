@@ -60,7 +60,7 @@ final class FileSetJson {
    * Returns a summary of each file set for {@code status} and the status page. Anyone may see the
    * summary, so it contains no paths and no output of check programs.
    */
-  static ArrayNode publicSummaryJson(List<FileSetStatus> sets) {
+  static ArrayNode nonSensitiveSummaryJson(List<FileSetStatus> sets) {
     ArrayNode list = JSON.arrayNode();
     for (FileSetStatus set : sets) {
       FileSetVersion current = set.current();
@@ -82,7 +82,7 @@ final class FileSetJson {
   }
 
   /** Returns a top-level JSON document that describes one file set version. */
-  static ObjectNode versionAsTopLevelJson(FileSetVersion version) {
+  static ObjectNode versionDocument(FileSetVersion version) {
     return JSON.objectNode().put("version", 1).setAll(versionJson(version));
   }
 

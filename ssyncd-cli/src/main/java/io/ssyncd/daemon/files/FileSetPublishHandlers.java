@@ -6,10 +6,10 @@ import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.NotPermittedException;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSets;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.log.LogUnavailableException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -49,10 +49,11 @@ final class FileSetPublishHandlers {
     }
 
     @Override
-    void handleFileSet(FileSetStatus set, ObjectNode request, ControlResponse reply)
+    void handleRequestForExistingFileSet(
+        FileSetStatus set, ObjectNode request, ControlResponse reply)
         throws IOException,
             InterruptedException,
-            RefusedException,
+            FileSetRefusedException,
             LogUnavailableException,
             NotPermittedException {
       String note = request.path("note").asText("");
@@ -78,7 +79,7 @@ final class FileSetPublishHandlers {
      */
     private static Optional<Path> parseSourceDirectory(
         ObjectNode request, ControlClientCredentials credentials)
-        throws NotPermittedException, RefusedException {
+        throws NotPermittedException, FileSetRefusedException {
       if (!request.hasNonNull("from")) {
         return Optional.empty();
       }
@@ -91,8 +92,8 @@ final class FileSetPublishHandlers {
         Path from = Path.of(request.path("from").asText());
         if (from.isAbsolute()) {
           if (!Files.isDirectory(from)) {
-            throw new RefusedException(
-                RefusedException.RefusalReason.SHRUNK,
+            throw new FileSetRefusedException(
+                FileSetRefusedException.RefusalReason.SHRUNK,
                 from
                     + " is not a directory that the daemon can access. The systemd unit hides /home"
                     + " and /root from the daemon");
@@ -112,22 +113,21 @@ final class FileSetPublishHandlers {
     }
 
     @Override
-    void handleFileSet(FileSetStatus set, ObjectNode request, ControlResponse reply)
-        throws IOException, InterruptedException, RefusedException, LogUnavailableException {
+    void handleRequestForExistingFileSet(
+        FileSetStatus set, ObjectNode request, ControlResponse reply)
+        throws IOException, InterruptedException, FileSetRefusedException, LogUnavailableException {
       String name = set.set().name();
       if (request.path("lastKnown").asBoolean()) {
         FileSetVersion written =
-            FileSetOperationWaiter.await(
-                sets.restoreLastStoredVersion(name),
+            FileSetOperationProgressReporter.await(
+                sets.installLastLocallyStoredVersion(name),
                 () ->
                     "restoring the file set's directory from the newest version stored on this"
                         + " member",
                 reply);
         reply.sendResult(
             ExitCode.OK,
-            FileSetJson.versionAsTopLevelJson(written)
-                .put("set", name)
-                .put("result", "last-known"));
+            FileSetJson.versionDocument(written).put("set", name).put("result", "last-known"));
         return;
       }
       long version = request.path("number").asLong();
@@ -150,16 +150,18 @@ final class FileSetPublishHandlers {
       CompletableFuture<FileSetVersion> publication,
       boolean dryRun,
       ControlResponse reply)
-      throws IOException, InterruptedException, RefusedException, LogUnavailableException {
+      throws IOException, InterruptedException, FileSetRefusedException, LogUnavailableException {
     String name = statusBeforePublication.set().name();
     FileSetVersion outcome =
-        FileSetOperationWaiter.await(
-            publication, () -> FileSetOperationWaiter.describeProgress(sets, name), reply);
-    String result = publicationResultName(statusBeforePublication.current(), outcome, dryRun);
+        FileSetOperationProgressReporter.await(
+            publication,
+            () -> FileSetOperationProgressReporter.describeProgress(sets, name),
+            reply);
+    String result = publicationOutcomeForJson(statusBeforePublication.current(), outcome, dryRun);
     boolean succeeded = !result.equals("dropped") && !result.equals("back");
     reply.sendResult(
         succeeded ? ExitCode.OK : ExitCode.REFUSED,
-        FileSetJson.versionAsTopLevelJson(outcome).put("set", name).put("result", result));
+        FileSetJson.versionDocument(outcome).put("set", name).put("result", result));
   }
 
   /**
@@ -167,7 +169,7 @@ final class FileSetPublishHandlers {
    * live} (installed), {@code unchanged}, {@code dry-run}, {@code dropped} (refused) or {@code
    * back} (rolled back).
    */
-  static String publicationResultName(
+  static String publicationOutcomeForJson(
       @Nullable FileSetVersion versionBeforePublishing,
       FileSetVersion resultingVersion,
       boolean dryRun) {

@@ -2,7 +2,7 @@ package io.ssyncd.daemon.files;
 
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.files.FileSet;
-import io.ssyncd.files.cluster.ClusterFiles;
+import io.ssyncd.files.cluster.FileSetClusterService;
 import io.ssyncd.files.tree.DiskBlobStore;
 import io.ssyncd.files.tree.DiskFileSetTree;
 import io.ssyncd.log.LogConfig;
@@ -27,7 +27,7 @@ public final class FileSetServiceFactory {
     LogConfig cluster = settings.node().log();
     List<FileSet> held =
         sets.stream()
-            .filter(set -> set.isHeldBy(cluster.member(), cluster.self().witness()))
+            .filter(set -> set.isReplicatedTo(cluster.member(), cluster.self().witness()))
             .toList();
     SystemdSandboxCheck sandbox = SystemdSandboxCheck.forCurrentProcess();
     held.forEach(
@@ -36,6 +36,7 @@ public final class FileSetServiceFactory {
     Path directory = settings.node().dataDirectory().resolve("files");
     DiskBlobStore blobs =
         new DiskBlobStore(directory.resolve("blobs"), 2 * settings.minFreeBytes());
-    return new ClusterFiles(held, set -> new DiskFileSetTree(set, blobs), blobs, directory);
+    return new FileSetClusterService(
+        held, set -> new DiskFileSetTree(set, blobs), blobs, directory);
   }
 }

@@ -4,9 +4,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSets;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.log.LogUnavailableException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -46,12 +46,12 @@ public final class FileSetStatusHandler implements ControlHandler {
           String each = wanted.get(i).set().name();
           wanted.set(
               i,
-              FileSetOperationWaiter.await(
+              FileSetOperationProgressReporter.await(
                   sets.rescanOnReachableMembers(each),
                   () -> "all members are verifying the files of " + each,
                   reply));
         }
-      } catch (RefusedException e) {
+      } catch (FileSetRefusedException e) {
         reply.sendError(ExitCode.REFUSED, String.valueOf(e.getMessage()));
         return;
       }

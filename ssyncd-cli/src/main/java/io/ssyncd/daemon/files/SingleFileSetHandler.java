@@ -5,10 +5,10 @@ import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.NotPermittedException;
+import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSets;
-import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
@@ -37,12 +37,13 @@ public abstract class SingleFileSetHandler implements ControlHandler {
   /**
    * Handles a request for a file set that is known to exist.
    *
-   * @throws RefusedException if the request is rejected; the message gives the reason
+   * @throws FileSetRefusedException if the request is rejected; the message gives the reason
    */
-  abstract void handleFileSet(FileSetStatus set, ObjectNode request, ControlResponse reply)
+  abstract void handleRequestForExistingFileSet(
+      FileSetStatus set, ObjectNode request, ControlResponse reply)
       throws IOException,
           InterruptedException,
-          RefusedException,
+          FileSetRefusedException,
           LogUnavailableException,
           NotPermittedException;
 
@@ -68,8 +69,8 @@ public abstract class SingleFileSetHandler implements ControlHandler {
       return;
     }
     try {
-      handleFileSet(found.get(), request, reply);
-    } catch (RefusedException e) {
+      handleRequestForExistingFileSet(found.get(), request, reply);
+    } catch (FileSetRefusedException e) {
       reply.sendError(
           RETRYABLE_REASONS.contains(e.reason()) ? ExitCode.TRY_AGAIN : ExitCode.REFUSED,
           String.valueOf(e.getMessage()));

@@ -4,7 +4,7 @@ import io.ssyncd.files.FileSet;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
-import io.ssyncd.node.warning.WarningSubjects;
+import io.ssyncd.node.warning.WarningSubjectNames;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,6 +90,6 @@ final class SystemdSandboxCheck {
                     + ": no version can be installed on this member, because the systemd unit is"
                     + " too restrictive: "
                     + String.join("; ", missing),
-                WarningField.SUBJECT.withValue(WarningSubjects.ofFileSet(set.name()))));
+                WarningField.SUBJECT.withValue(WarningSubjectNames.ofFileSet(set.name()))));
   }
 }

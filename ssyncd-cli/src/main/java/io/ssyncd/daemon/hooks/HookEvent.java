@@ -40,15 +40,15 @@ public enum HookEvent {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  static HookEvent of(NodeChange change) {
+  static HookEvent forNodeChange(NodeChange change) {
     return switch (change.what()) {
       case QUORUM_LOST -> QUORUM_LOST;
       case QUORUM_BACK -> QUORUM_BACK;
-      case STATE -> of(change.state());
+      case STATE -> forNodeState(change.state());
     };
   }
 
-  private static HookEvent of(NodeState state) {
+  private static HookEvent forNodeState(NodeState state) {
     return switch (state) {
       case FOLLOWER -> FOLLOWER;
       case ELECTED -> ELECTED;

@@ -59,7 +59,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
   private final Deque<QueuedHook> queue = new ArrayDeque<>();
   private final SortedMap<HookEvent, String> failures = new TreeMap<>();
   private final SortedMap<HookEventAndResult, Long> counts = new TreeMap<>();
-  private final Thread thread = Threads.newDaemon("ssyncd-hooks", this::runLoop);
+  private final Thread thread = Threads.newDaemon("ssyncd-hooks", this::runQueuedHooksUntilClosed);
   private long skipped;
   private @Nullable Long skippedNanos;
   private boolean closing;
@@ -115,7 +115,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
 
   @Override
   public void changed(NodeChange change) {
-    HookEvent event = HookEvent.of(change);
+    HookEvent event = HookEvent.forNodeChange(change);
     lock.lock();
     try {
       lastChange = change;
@@ -136,7 +136,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
   public void onDatasetBecameWritable(String datasetName) {
     lock.lock();
     try {
-      if (lastChange != null && isLeader(lastChange)) {
+      if (lastChange != null && isLeaderAfterChange(lastChange)) {
         Map<String, String> variables = buildEnvironment(HookEvent.DATA_LIVE, lastChange);
         variables.put("SET", datasetName);
         enqueueHook(HookEvent.DATA_LIVE, variables);
@@ -154,13 +154,15 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
   public boolean isFollowerWithNoPendingHooks() {
     lock.lock();
     try {
-      return (lastChange == null || !isLeader(lastChange)) && queue.isEmpty() && !running;
+      return (lastChange == null || !isLeaderAfterChange(lastChange))
+          && queue.isEmpty()
+          && !running;
     } finally {
       lock.unlock();
     }
   }
 
-  private static boolean isLeader(NodeChange change) {
+  private static boolean isLeaderAfterChange(NodeChange change) {
     return change.state() != NodeState.FOLLOWER && change.state() != NodeState.DRAINING;
   }
 
@@ -199,7 +201,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
 
   // The hook thread runs this loop, which executes the queued hooks one at a time.
 
-  private void runLoop() {
+  private void runQueuedHooksUntilClosed() {
     try {
       for (QueuedHook next = takeNext(); next != null; next = takeNext()) {
         recordResult(next, runHook(next));

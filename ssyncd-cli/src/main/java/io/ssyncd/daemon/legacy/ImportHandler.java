@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.legacy;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.api.ClusterRequestWaiter;
+import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -96,7 +96,7 @@ public final class ImportHandler implements ControlHandler {
           "--hz must be between " + MIN_HZ + " and " + MAX_HZ + ", not " + hz);
     }
     try (RecordImport recordImport =
-        ClusterRequestWaiter.await(node.beginImport("import " + text))) {
+        ClusterResponseWaiter.await(node.beginImport("import " + text))) {
       ImportRun run =
           new ImportRun(
               InetSocketAddress.createUnresolved(master.host(), master.port()),
@@ -119,7 +119,7 @@ public final class ImportHandler implements ControlHandler {
   private void runImportAndReply(ImportRun run, ControlResponse reply)
       throws IOException, InterruptedException {
     try {
-      ImportReport report = runImportThenAllowNextImport(run, reply);
+      ImportReport report = runImportAndReleasePermit(run, reply);
       log.info("The import from the legacy master {} is complete.", report.master());
       reply.sendResult(ImportJson.exitCode(report), ImportJson.toJson(report));
     } catch (ImportOverException | MasterAbsentException e) {
@@ -138,7 +138,7 @@ public final class ImportHandler implements ControlHandler {
    * Runs the import, then releases the semaphore that allows only one import at a time. The release
    * precedes the response, so that the client can start another import immediately.
    */
-  private ImportReport runImportThenAllowNextImport(ImportRun run, ControlResponse reply)
+  private ImportReport runImportAndReleasePermit(ImportRun run, ControlResponse reply)
       throws IOException, InterruptedException, ImportOverException, MasterAbsentException {
     try {
       return run.run(new ClientProgressReporter(reply));
@@ -161,7 +161,7 @@ public final class ImportHandler implements ControlHandler {
 
     @Override
     public boolean isEnough() throws IOException {
-      return reply.isStopRequested();
+      return reply.hasClientAskedToStopStreaming();
     }
   }
 

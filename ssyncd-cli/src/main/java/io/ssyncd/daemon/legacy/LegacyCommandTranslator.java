@@ -77,14 +77,14 @@ public final class LegacyCommandTranslator {
     String name = request.farmOrTableName();
     switch (request.command()) {
       case START_HTTP -> {
-        CapturedReply reply =
+        InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("start", "http", name), item -> {});
         response.add(
             reply.wasReplicationStoppedBeforeCommand() ? "starting http sync service\n" : "");
         response.add(reply.isSuccess() ? "http farm added" : "error adding http farm listener");
       }
       case STOP_HTTP -> {
-        CapturedReply reply =
+        InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("stop", "http", name), item -> {});
         response.add(
             reply.wasReplicationStoppedBeforeCommand()
@@ -92,7 +92,7 @@ public final class LegacyCommandTranslator {
                 : "http farm removed");
       }
       case START_RECENT -> {
-        CapturedReply reply =
+        InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("start", "recent", null), item -> {});
         response.add(
             reply.wasReplicationStoppedBeforeCommand() || !reply.isSuccess()
@@ -100,7 +100,7 @@ public final class LegacyCommandTranslator {
                 : "recent sync service is already running");
       }
       case STOP_RECENT -> {
-        CapturedReply reply =
+        InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("stop", "recent", null), item -> {});
         response.add(
             reply.wasReplicationStoppedBeforeCommand()
@@ -125,11 +125,11 @@ public final class LegacyCommandTranslator {
           dispatchAndCaptureReply(newRequestForRecordKind("clear", "recent", null), item -> {});
       case CLEAR_TABLE ->
           response.add(
-              runTableCommandAndFormatResult(
+              runTableCommandAndFormatLegacyReply(
                   newRequestForRecordKind("clear", "recent", name), "cleared", "clearing"));
       case WRITE_TABLE ->
           response.add(
-              runTableCommandAndFormatResult(
+              runTableCommandAndFormatLegacyReply(
                   buildWriteRequest("recent", name), "written", "writing"));
       case WRITE_HTTP ->
           response.add(
@@ -158,9 +158,9 @@ public final class LegacyCommandTranslator {
     }
   }
 
-  private String runTableCommandAndFormatResult(
+  private String runTableCommandAndFormatLegacyReply(
       ObjectNode request, String successVerb, String failureVerb) throws IOException {
-    CapturedReply reply = dispatchAndCaptureReply(request, item -> {});
+    InMemoryControlResponse reply = dispatchAndCaptureReply(request, item -> {});
     if (reply.isSuccess()) {
       return "table " + successVerb + " correclty";
     }
@@ -185,20 +185,20 @@ public final class LegacyCommandTranslator {
     return farmOrTable == null ? request : request.put("scope", farmOrTable);
   }
 
-  private CapturedReply dispatchAndCaptureReply(ObjectNode request, Consumer<JsonNode> itemConsumer)
-      throws IOException {
-    CapturedReply reply = new CapturedReply(itemConsumer);
+  private InMemoryControlResponse dispatchAndCaptureReply(
+      ObjectNode request, Consumer<JsonNode> itemConsumer) throws IOException {
+    InMemoryControlResponse reply = new InMemoryControlResponse(itemConsumer);
     dispatcher.dispatch(request, reply);
     return reply;
   }
 
   /** Captures a control handler's reply in memory. */
-  private static final class CapturedReply implements ControlResponse {
+  private static final class InMemoryControlResponse implements ControlResponse {
     private final Consumer<JsonNode> items;
     private int exit = ExitCode.INTERNAL;
     private JsonNode result = JsonNodeFactory.instance.objectNode();
 
-    CapturedReply(Consumer<JsonNode> items) {
+    InMemoryControlResponse(Consumer<JsonNode> items) {
       this.items = items;
     }
 

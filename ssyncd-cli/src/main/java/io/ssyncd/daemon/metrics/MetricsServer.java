@@ -58,9 +58,9 @@ public final class MetricsServer implements AutoCloseable {
       throw new UnknownHostException("cannot resolve the host name " + listen.getHostString());
     }
     PrometheusRegistry registry = new PrometheusRegistry();
-    registry.register(new StatusCollector(status));
-    registry.register(new RaftEventCollector(counts));
-    registry.register(new RaftStorageCollector(files));
+    registry.register(new StatusMetricsCollector(status));
+    registry.register(new RaftEventMetricsCollector(counts));
+    registry.register(new RaftStorageMetricsCollector(files));
     for (MultiCollector each : extraCollectors) {
       registry.register(each);
     }

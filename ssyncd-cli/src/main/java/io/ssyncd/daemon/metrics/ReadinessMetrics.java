@@ -20,7 +20,7 @@ final class ReadinessMetrics {
     List<Point> estimates = new ArrayList<>();
     for (NodeStatus.MemberStatus member : status.members()) {
       MemberReadiness readiness = member.readiness();
-      boolean ready = readiness != null && readiness.state() == Readiness.State.READY;
+      boolean ready = readiness != null && readiness.worstProblemState() == Readiness.State.READY;
       members.add(new Point(ready ? 1 : 0, Labels.of("member", member.name())));
       if (readiness != null) {
         readiness

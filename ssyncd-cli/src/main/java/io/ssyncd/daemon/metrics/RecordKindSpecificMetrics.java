@@ -19,7 +19,7 @@ final class RecordKindSpecificMetrics {
    * Adds the metrics that Pound, xt_recent and nftables each define for themselves to the
    * Prometheus scrape, sorted by name.
    */
-  static void addAllToScrape(
+  static void addKindSpecificMetricsToScrape(
       List<NodeStatus.FeedStatus> farmAndTableStatuses, MetricsBuilder builder) {
     SortedMap<String, Figure> byName = new TreeMap<>();
     farmAndTableStatuses.forEach(

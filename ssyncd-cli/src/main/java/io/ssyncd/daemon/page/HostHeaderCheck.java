@@ -28,7 +28,7 @@ final class HostHeaderCheck {
    * Returns whether the value of the HTTP {@code Host} header is acceptable. A missing header is
    * rejected.
    */
-  boolean isAllowed(@Nullable String header) {
+  boolean isHostHeaderAllowed(@Nullable String header) {
     if (header == null) {
       return false;
     }

@@ -72,11 +72,11 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
   public void startSampling() {
     ScheduledFuture<?> unused =
         sampler.scheduleAtFixedRate(
-            this::takeSample, 0, HOUR_STEP.toMillis(), TimeUnit.MILLISECONDS);
+            this::recordChartSample, 0, HOUR_STEP.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   /** Records one sample for the charts. A failure is logged and leaves a gap. */
-  void takeSample() {
+  void recordChartSample() {
     try {
       Map<List<String>, Long> now = sampleSource.get();
       long sinceMs = (System.nanoTime() - startNanos) / 1_000_000;
@@ -113,7 +113,7 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
     if (document == null) {
       exchange.getResponseHeaders().set("Content-Security-Policy", page.contentSecurityPolicy());
       respond(exchange, HttpURLConnection.HTTP_OK, page.body());
-    } else if (hostCheck.isAllowed(exchange.getRequestHeaders().getFirst("Host"))) {
+    } else if (hostCheck.isHostHeaderAllowed(exchange.getRequestHeaders().getFirst("Host"))) {
       respond(exchange, HttpURLConnection.HTTP_OK, document.get());
     } else {
       InetSocketAddress here = exchange.getLocalAddress();

@@ -48,7 +48,8 @@ final class PairBackupStartup {
     Identity identity = node.identity().get();
     SortedMap<String, MemberAddress> members = new TreeMap<>(node.savedOptions().members());
     try {
-      Introduced response = sendJoinRequest(Optional.of(identity.cluster()), identity.member());
+      Introduced response =
+          sendJoinRequestToMaster(Optional.of(identity.cluster()), identity.member());
       if (response.code() == Introduced.Code.OTHER_CLUSTER) {
         throw new PairStartupException(
             ExitCode.CONFIGURATION, rejoinInstructions(identity, response));
@@ -92,7 +93,7 @@ final class PairBackupStartup {
         + master.host()
         + " -p "
         + master.port()
-        + savedOptionsAsFlags();
+        + savedOptionsAsCommandLineFlags();
   }
 
   /**
@@ -100,7 +101,7 @@ final class PairBackupStartup {
    * how to rejoin the cluster. The operator must empty the data directory to rejoin. That deletes
    * the saved options, so the suggested command has to repeat them.
    */
-  private String savedOptionsAsFlags() {
+  private String savedOptionsAsCommandLineFlags() {
     SavedPairOptions saved = node.savedOptions();
     boolean isDefaultDataDir = node.options().dataDir().equals(PairOptions.DEFAULT_DATA_DIR);
     return saved.bind().map(address -> " --bind " + address).orElse("")
@@ -118,7 +119,8 @@ final class PairBackupStartup {
    */
   Optional<Settings> tryJoin() throws PairStartupException {
     try {
-      Introduced response = sendJoinRequest(Optional.empty(), HostNetwork.defaultMemberName());
+      Introduced response =
+          sendJoinRequestToMaster(Optional.empty(), HostNetwork.defaultMemberName());
       if (response.code() == Introduced.Code.MEMBER) {
         node.savedOptions().withMembers(response.members()).write(node.options().dataDir());
         return Optional.of(
@@ -132,7 +134,8 @@ final class PairBackupStartup {
     return Optional.empty();
   }
 
-  private Introduced sendJoinRequest(Optional<String> cluster, String name) throws IOException {
+  private Introduced sendJoinRequestToMaster(Optional<String> cluster, String name)
+      throws IOException {
     return Introduce.ask(
         new Introduction(cluster, name, node.ownAddress()),
         new InetSocketAddress(master.host(), master.port()),

@@ -46,7 +46,7 @@ public final class PairStartup {
    * @throws PairStartupException if the options or the data directory do not allow the member to
    *     start
    */
-  public static Optional<Settings> resolveSettings(
+  public static Optional<Settings> buildSettingsAndJoinMasterIfNeeded(
       PairOptions options, Runnable onControlSocketReady)
       throws PairStartupException, InterruptedException {
     awaitPreviousDaemonExit(options);
@@ -58,7 +58,7 @@ public final class PairStartup {
     Optional<Settings> known = start.loadSettingsIfAlreadyJoined();
     return known.isPresent()
         ? known
-        : retryJoinUntilAcceptedOrQuit(options, start, onControlSocketReady);
+        : retryJoinUntilAcceptedOrQuitCommand(options, start, onControlSocketReady);
   }
 
   /**
@@ -73,7 +73,7 @@ public final class PairStartup {
       long waited = System.nanoTime() - began;
       boolean stillRunning =
           waited >= PING_PREVIOUS_DAEMON_AFTER.toNanos()
-              && LocalControlQuery.send(options.controlSocketPath(), "ping").isPresent();
+              && ControlSocketQuery.send(options.controlSocketPath(), "ping").isPresent();
       if (stillRunning || waited >= PREVIOUS_DAEMON_TIMEOUT.toNanos()) {
         throw new PairStartupException(
             ExitCode.TRY_AGAIN,
@@ -99,7 +99,7 @@ public final class PairStartup {
     }
   }
 
-  private static Optional<Settings> retryJoinUntilAcceptedOrQuit(
+  private static Optional<Settings> retryJoinUntilAcceptedOrQuitCommand(
       PairOptions options, PairBackupStartup backupStartup, Runnable onControlSocketReady)
       throws PairStartupException, InterruptedException {
     CountDownLatch quit = new CountDownLatch(1);

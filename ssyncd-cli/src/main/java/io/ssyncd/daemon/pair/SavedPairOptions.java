@@ -4,7 +4,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigUtil;
 import io.ssyncd.daemon.control.api.ExitCode;
-import io.ssyncd.daemon.settings.ConfigSource;
+import io.ssyncd.daemon.settings.ConfigFileParser;
 import io.ssyncd.daemon.settings.HostPort;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.log.LogConfig.MemberAddress;
@@ -91,7 +91,7 @@ record SavedPairOptions(
                 + " is too large to be the saved options of pair mode. Delete it, and start ssyncd"
                 + " with all options again.");
       }
-      return fromConfig(ConfigSource.resolveSubstitutions(ConfigSource.parse(file), file));
+      return fromConfig(ConfigFileParser.resolveSubstitutions(ConfigFileParser.parse(file), file));
     } catch (NoSuchFileException e) {
       return NONE;
     } catch (IOException | SettingsException | ConfigException | IllegalArgumentException e) {

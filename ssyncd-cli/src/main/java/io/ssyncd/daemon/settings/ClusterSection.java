@@ -75,13 +75,13 @@ final class ClusterSection {
     cluster.has("digest-interval");
     cluster.has("clock-limit");
     Optional<MemberName> self =
-        SettingsFile.isValidName(name) && members.containsKey(memberName)
+        SettingsFile.isValidClusterOrMemberName(name) && members.containsKey(memberName)
             ? Optional.of(new MemberName(name, memberName))
             : Optional.empty();
     Optional<SharedKey> key = TransportSecuritySettings.readSharedKey(cluster);
     Optional<TlsFiles> tls =
         new TransportSecuritySettings(warnings).readTls(cluster, members, self);
-    if (!SettingsFile.isValidName(name)) {
+    if (!SettingsFile.isValidClusterOrMemberName(name)) {
       cluster.wrong(
           "name",
           "must consist of 1 to 63 letters, digits, dots, hyphens and underscores, not \""
@@ -126,7 +126,7 @@ final class ClusterSection {
       cluster.wrong("members", "is empty; add members such as lb1 { address = \"10.0.0.1:7777\" }");
     }
     for (String name : named.names()) {
-      if (!SettingsFile.isValidName(name)) {
+      if (!SettingsFile.isValidClusterOrMemberName(name)) {
         named.wrong(
             name,
             "is not a valid member name; use up to 63 letters, digits, dots, hyphens and"

@@ -45,7 +45,7 @@ final class ConfigSection implements KindSettings {
 
   private final ConfigOrigin origin;
   private final List<String> problems;
-  private final ConfigKeyRecorder keyRecorder;
+  private final ConfigReferenceKeyRecorder keyRecorder;
 
   /** The effective value of each key that was read, including defaults. */
   private final SortedMap<String, String> values;
@@ -64,7 +64,7 @@ final class ConfigSection implements KindSettings {
       @Nullable ConfigObject unresolved,
       ConfigOrigin origin,
       List<String> problems,
-      ConfigKeyRecorder keyRecorder,
+      ConfigReferenceKeyRecorder keyRecorder,
       SortedMap<String, String> values) {
     this.keyRecorder = keyRecorder;
     this.values = values;
@@ -87,7 +87,7 @@ final class ConfigSection implements KindSettings {
       ConfigObject object,
       ConfigObject unresolved,
       List<String> problems,
-      ConfigKeyRecorder keyRecorder,
+      ConfigReferenceKeyRecorder keyRecorder,
       SortedMap<String, String> values) {
     return new ConfigSection(
         "", object, unresolved, object.origin(), problems, keyRecorder, values);
@@ -117,7 +117,7 @@ final class ConfigSection implements KindSettings {
           Comparator.<String>comparingInt(name -> originOf(name).lineNumber())
               .thenComparing(Comparator.naturalOrder()));
       known.addAll(names);
-      names.forEach(name -> values.put(pathOf(name), ""));
+      names.forEach(name -> values.put(fullKeyPath(name), ""));
     }
     return names;
   }
@@ -129,23 +129,23 @@ final class ConfigSection implements KindSettings {
 
   private ConfigSection openSubsection(String key) {
     ConfigValue value = value(key);
-    keyRecorder.recordSection(pathOf(key));
+    keyRecorder.recordSection(fullKeyPath(key));
     if (value == null) {
-      return new ConfigSection(pathOf(key), null, null, origin, problems, keyRecorder, values);
+      return new ConfigSection(fullKeyPath(key), null, null, origin, problems, keyRecorder, values);
     }
     if (value instanceof ConfigObject found) {
       ConfigObject before = unresolvedValue(key) instanceof ConfigObject same ? same : null;
       return new ConfigSection(
-          pathOf(key), found, before, found.origin(), problems, keyRecorder, values);
+          fullKeyPath(key), found, before, found.origin(), problems, keyRecorder, values);
     }
     addProblem(value.origin(), key, "must be a section: " + key + " { ... }");
     return new ConfigSection(
-        pathOf(key), null, null, value.origin(), problems, keyRecorder, values);
+        fullKeyPath(key), null, null, value.origin(), problems, keyRecorder, values);
   }
 
   @Override
   public String string(String key, String fallback) {
-    keyRecorder.recordOptionalKey(pathOf(key), "text", fallback);
+    keyRecorder.recordOptionalKey(fullKeyPath(key), "text", fallback);
     return readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getString("v"));
   }
 
@@ -160,7 +160,7 @@ final class ConfigSection implements KindSettings {
    */
   @Override
   public String required(String key) {
-    keyRecorder.recordRequiredKey(pathOf(key));
+    keyRecorder.recordRequiredKey(fullKeyPath(key));
     if (!has(key)) {
       addProblem(origin, key, "is missing");
       return "";
@@ -182,14 +182,14 @@ final class ConfigSection implements KindSettings {
 
   @Override
   public boolean bool(String key, boolean fallback) {
-    keyRecorder.recordOptionalKey(pathOf(key), "true or false", Boolean.toString(fallback));
+    keyRecorder.recordOptionalKey(fullKeyPath(key), "true or false", Boolean.toString(fallback));
     return readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getBoolean("v"));
   }
 
   @Override
   public int integer(String key, int fallback, int min, int max) {
     keyRecorder.recordOptionalKey(
-        pathOf(key), "number, " + min + " to " + max, Integer.toString(fallback));
+        fullKeyPath(key), "number, " + min + " to " + max, Integer.toString(fallback));
     int number = readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getInt("v"));
     return checkRangeOrUseFallback(
         key, number, fallback, number >= min && number <= max, min + " and " + max);
@@ -198,7 +198,7 @@ final class ConfigSection implements KindSettings {
   /** Reads a size such as {@code 64 MiB} and returns the number of bytes. */
   long readSizeInBytes(String key, long fallback, long min, long max) {
     keyRecorder.recordOptionalKey(
-        pathOf(key),
+        fullKeyPath(key),
         "size, " + SettingsReference.formatSize(min) + " to " + SettingsReference.formatSize(max),
         SettingsReference.formatSize(fallback));
     long size = readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getBytes("v"));
@@ -213,7 +213,7 @@ final class ConfigSection implements KindSettings {
   @Override
   public Duration duration(String key, Duration fallback, Duration min, Duration max) {
     keyRecorder.recordOptionalKey(
-        pathOf(key),
+        fullKeyPath(key),
         "duration, "
             + SettingsReference.formatDuration(min)
             + " to "
@@ -233,7 +233,7 @@ final class ConfigSection implements KindSettings {
   @Override
   public Path path(String key, String fallback) {
     String text = reportProblemIfSetToEmptyString(key, string(key, fallback));
-    keyRecorder.recordOptionalKey(pathOf(key), "path", fallback);
+    keyRecorder.recordOptionalKey(fullKeyPath(key), "path", fallback);
     try {
       return Path.of(text);
     } catch (InvalidPathException e) {
@@ -244,7 +244,7 @@ final class ConfigSection implements KindSettings {
 
   @Override
   public List<String> strings(String key, List<String> fallback) {
-    keyRecorder.recordOptionalKey(pathOf(key), "list", String.join(", ", fallback));
+    keyRecorder.recordOptionalKey(fullKeyPath(key), "list", String.join(", ", fallback));
     return readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getStringList("v"));
   }
 
@@ -267,12 +267,12 @@ final class ConfigSection implements KindSettings {
   public <E extends Enum<E>> E word(String key, E fallback, Class<E> type) {
     String text = string(key, fallback.name());
     keyRecorder.recordOptionalKey(
-        pathOf(key),
+        fullKeyPath(key),
         SettingsReference.describeEnumValues(type.getEnumConstants()),
         fallback.name().toLowerCase(Locale.ROOT));
     for (E constant : type.getEnumConstants()) {
       if (constant.name().equalsIgnoreCase(text)) {
-        values.put(pathOf(key), constant.name().toLowerCase(Locale.ROOT));
+        values.put(fullKeyPath(key), constant.name().toLowerCase(Locale.ROOT));
         return constant;
       }
     }
@@ -286,7 +286,7 @@ final class ConfigSection implements KindSettings {
 
   /** Returns the key's full path without the prefix {@code ssyncd}. */
   String qualifiedName(String key) {
-    return pathOf(key).replaceFirst("^ssyncd\\.", "");
+    return fullKeyPath(key).replaceFirst("^ssyncd\\.", "");
   }
 
   /**
@@ -328,7 +328,7 @@ final class ConfigSection implements KindSettings {
 
   private @Nullable ConfigValue value(String key) {
     known.add(key);
-    keyRecorder.recordLookup(pathOf(key));
+    keyRecorder.recordLookup(fullKeyPath(key));
     ConfigValue value = object == null ? null : object.get(key);
     return value == null || value.valueType() == ConfigValueType.NULL ? null : value;
   }
@@ -344,7 +344,7 @@ final class ConfigSection implements KindSettings {
   private <T> T readAndRecordEffectiveValue(String key, T fallback, Supplier<T> read) {
     T found = readOrDefault(key, fallback, read);
     values.put(
-        pathOf(key),
+        fullKeyPath(key),
         found instanceof Duration time
             ? SettingsReference.formatDuration(time)
             : String.valueOf(found));
@@ -397,13 +397,13 @@ final class ConfigSection implements KindSettings {
     }
   }
 
-  private String pathOf(String key) {
+  private String fullKeyPath(String key) {
     String quoted = ConfigUtil.joinPath(key);
     return path.isEmpty() ? quoted : path + "." + quoted;
   }
 
   private void addProblem(ConfigOrigin where, String key, String message) {
-    String problem = formatOrigin(where) + ": " + pathOf(key) + " " + message;
+    String problem = formatOrigin(where) + ": " + fullKeyPath(key) + " " + message;
     // Avoid duplicate errors, because a key may be read twice.
     if (!problems.contains(problem)) {
       problems.add(problem);

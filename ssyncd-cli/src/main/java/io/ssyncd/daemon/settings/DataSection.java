@@ -2,8 +2,8 @@ package io.ssyncd.daemon.settings;
 
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
-import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.SnapshotRetention;
 import io.ssyncd.log.LogConfig;
 import java.time.Duration;
@@ -34,7 +34,7 @@ final class DataSection {
    *     which has already been recorded as an error
    * @param reservedPaths the paths already used by the daemon's own files and by file sets
    */
-  static DataConfig read(
+  static DatasetReplicationConfig read(
       ConfigSection data,
       @Nullable LogConfig clusterConfig,
       ReplicatedPathValidator reservedPaths) {
@@ -46,11 +46,11 @@ final class DataSection {
     Duration second = Duration.ofSeconds(1);
     Duration every = data.duration("every", Duration.ofMinutes(1), second, Duration.ofDays(1));
     SnapshotRetention keep = readRetention(data.section("keep"));
-    checkRetentionTotal(data, keep);
+    checkTotalSnapshotsToKeep(data, keep);
     Duration maxAbsence = data.duration("away", Duration.ofDays(7), second, Duration.ofDays(365));
     int minFree = readMinFreePercent(data);
     long limit = readBandwidthLimit(data);
-    int streams = data.integer("streams", 2, 1, DataConfig.MAX_STREAMS);
+    int streams = data.integer("streams", 2, 1, DatasetReplicationConfig.MAX_STREAMS);
     List<Dataset> sets =
         readDatasets(data.section("sets"), new DatasetLocationValidator(reservedPaths));
     if (sets.size() > Dataset.MAX_DATASETS) {
@@ -63,7 +63,8 @@ final class DataSection {
               + " cluster.tls");
     }
     data.reportUnknownKeys();
-    return new DataConfig(port, every, keep, maxAbsence, minFree, limit, streams, sets);
+    return new DatasetReplicationConfig(
+        port, every, keep, maxAbsence, minFree, limit, streams, sets);
   }
 
   private static SnapshotRetention readRetention(ConfigSection retentionSection) {
@@ -78,7 +79,7 @@ final class DataSection {
     return read;
   }
 
-  private static void checkRetentionTotal(ConfigSection data, SnapshotRetention retention) {
+  private static void checkTotalSnapshotsToKeep(ConfigSection data, SnapshotRetention retention) {
     int all = retention.seconds() + retention.minutes() + retention.hours() + retention.days();
     if (all > SnapshotRetention.MAX_GENERATIONS) {
       data.wrong(

@@ -112,7 +112,8 @@ final class DatasetLocationValidator {
 
   private void validateAndReserveConfiguredPath(ConfigSection section, String key) {
     paths
-        .validateAndReservePath(section.qualifiedName(key), section.path(key, ""), Map.of())
+        .validateAndRegisterReplicatedPath(
+            section.qualifiedName(key), section.path(key, ""), Map.of())
         .ifPresent(why -> section.wrong(key, why));
   }
 }

@@ -48,7 +48,7 @@ final class FilesSection {
     ConfigSection named = files.section("sets");
     List<FileSet> sets = new ArrayList<>();
     for (String name : named.names()) {
-      if (SettingsFile.isValidName(name)) {
+      if (SettingsFile.isValidClusterOrMemberName(name)) {
         readFileSet(name, named.section(name)).ifPresent(sets::add);
       } else {
         named.wrong(
@@ -93,7 +93,7 @@ final class FilesSection {
     List<String> reload = readCommand(fileSetSection, "reload", heldLocally, programs);
     if (named) {
       pathValidator
-          .validateAndReserveFileSetPath(name, path, programs)
+          .validateAndRegisterFileSetPath(name, path, programs)
           .ifPresent(why -> fileSetSection.wrong("path", why));
     }
     String collect = fileSetSection.string("collect", "auto");

@@ -88,7 +88,7 @@ public final class HostLookup {
   }
 
   /** Blocks until the lookup completes or times out. */
-  public Result await() {
+  public Result awaitResultOrTimeout() {
     return result.join();
   }
 

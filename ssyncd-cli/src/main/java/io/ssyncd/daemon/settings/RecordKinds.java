@@ -30,8 +30,8 @@ public final class RecordKinds {
   private RecordKinds() {}
 
   /**
-   * Reads the settings that are specific to one record kind. {@link KindSection} reads the settings
-   * common to all kinds.
+   * Reads the settings that are specific to one record kind. {@link RecordKindSection} reads the
+   * settings common to all kinds.
    */
   public interface Reader {
     /**

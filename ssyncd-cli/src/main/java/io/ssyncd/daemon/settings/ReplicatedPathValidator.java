@@ -97,13 +97,13 @@ final class ReplicatedPathValidator {
    *
    * @param programs the file set's check and reload programs
    */
-  Optional<String> validateAndReserveFileSetPath(
+  Optional<String> validateAndRegisterFileSetPath(
       String name, Path path, Map<String, Path> programs) {
     return path.isAbsolute() && Files.exists(path) && !Files.isDirectory(path)
         ? Optional.of(
             "is not a directory; to replicate one file, set path to its directory and add only ="
                 + " [\"FILE\"] to the file set")
-        : validateAndReservePath("the path of file set " + name, path, programs);
+        : validateAndRegisterReplicatedPath("the path of file set " + name, path, programs);
   }
 
   /**
@@ -115,7 +115,8 @@ final class ReplicatedPathValidator {
    * @param programs the programs that ssyncd runs for this directory, by configuration key; the
    *     directory must not contain them
    */
-  Optional<String> validateAndReservePath(String name, Path path, Map<String, Path> programs) {
+  Optional<String> validateAndRegisterReplicatedPath(
+      String name, Path path, Map<String, Path> programs) {
     if (!path.isAbsolute()) {
       return Optional.of("must be an absolute path, not " + path);
     }

@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.settings;
 
 import io.ssyncd.daemon.hooks.HookConfig;
-import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.node.EndpointFactory;
@@ -44,7 +44,7 @@ public record Settings(
     Optional<InetSocketAddress> metrics,
     Legacy legacy,
     Optional<List<FileSet>> files,
-    Optional<DataConfig> data,
+    Optional<DatasetReplicationConfig> data,
     List<Warning> warnings,
     SortedMap<String, String> values) {
 

@@ -3,7 +3,7 @@ package io.ssyncd.daemon.settings;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigObject;
 import io.ssyncd.daemon.hooks.HookConfig;
-import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
@@ -53,7 +53,7 @@ public final class SettingsFile {
   }
 
   /** Returns whether the text is a valid cluster name or member name. */
-  public static boolean isValidName(String text) {
+  public static boolean isValidClusterOrMemberName(String text) {
     return NAME.matcher(text).matches();
   }
 
@@ -64,7 +64,7 @@ public final class SettingsFile {
    *     file, line and key
    */
   public static Settings read(Path file) throws SettingsException {
-    return read(ConfigSource.parse(file), file);
+    return read(ConfigFileParser.parse(file), file);
   }
 
   /**
@@ -74,18 +74,18 @@ public final class SettingsFile {
    * @throws SettingsException if the configuration is invalid
    */
   public static Settings parse(String text, String sourceName) throws SettingsException {
-    return read(ConfigSource.parse(text, sourceName), Path.of(sourceName));
+    return read(ConfigFileParser.parse(text, sourceName), Path.of(sourceName));
   }
 
   private static Settings read(Config unresolvedConfig, Path file) throws SettingsException {
-    Config config = ConfigSource.resolveSubstitutions(unresolvedConfig, file);
+    Config config = ConfigFileParser.resolveSubstitutions(unresolvedConfig, file);
     SettingsFile reader = new SettingsFile(file);
     ConfigSection root =
         ConfigSection.root(
             config.root(),
             unresolvedConfig.root(),
             reader.problems,
-            ConfigKeyRecorder.NO_OP,
+            ConfigReferenceKeyRecorder.NO_OP,
             reader.values);
     ConfigSection ssyncd = root.section("ssyncd");
     if (!ssyncd.present() && reader.problems.isEmpty()) {
@@ -112,7 +112,7 @@ public final class SettingsFile {
    * Runs the parser only to record which keys it requests, for generating the configuration
    * reference. Validation errors are ignored.
    */
-  static void recordKeysReadByParser(ConfigObject file, ConfigKeyRecorder keyRecorder) {
+  static void recordKeysReadByParser(ConfigObject file, ConfigReferenceKeyRecorder keyRecorder) {
     SettingsFile reader = new SettingsFile(Path.of(""));
     Settings unused =
         reader.readSettings(
@@ -125,16 +125,17 @@ public final class SettingsFile {
     Path dataDir = ssyncd.path("data-dir", "/var/lib/ssyncd");
     Settings.Control control = ControlSection.read(ssyncd.section("control"));
     warnings.addAll(control.warnings());
-    SortedMap<Kind, KindSection> kinds = new TreeMap<>();
+    SortedMap<Kind, RecordKindSection> kinds = new TreeMap<>();
     List<EndpointFactory> endpoints = new ArrayList<>();
     List<Warning> notEnabled = new ArrayList<>();
     RecordKinds.readersByKind()
         .forEach(
             (kind, reader) -> {
               ConfigSection section = ssyncd.section(kind.word());
-              KindSection common = KindSection.read(kind, section);
+              RecordKindSection common = RecordKindSection.read(kind, section);
               kinds.put(kind, common);
-              KindSection.warningIfEnabledKeyIsMissing(kind, section).ifPresent(notEnabled::add);
+              RecordKindSection.warningIfEnabledKeyIsMissing(kind, section)
+                  .ifPresent(notEnabled::add);
               endpoints.add(reader.read(section, common.maxRecords(), dataDir));
               section.reportUnknownKeysRecursively();
             });
@@ -165,7 +166,7 @@ public final class SettingsFile {
     ConfigSection files = ssyncd.section("files");
     ConfigSection data = ssyncd.section("data");
     Optional<List<FileSet>> sets = Optional.empty();
-    Optional<DataConfig> datasets = Optional.empty();
+    Optional<DatasetReplicationConfig> datasets = Optional.empty();
     if (files.present() || data.present()) {
       ReplicatedPathValidator pathValidator =
           createPathValidator(ssyncd, dataDir, log, hooks, endpoints);
@@ -196,7 +197,7 @@ public final class SettingsFile {
             logConfig,
             kinds.values().stream().flatMap(kind -> kind.feeds().stream()).toList(),
             promotion,
-            Limits.of(mapByKind(kinds, KindSection::maxRecords)),
+            Limits.of(mapByKind(kinds, RecordKindSection::maxRecords)),
             digestEvery,
             buildStandbySyncConfig(kinds, cpuPercent),
             clockLimit,
@@ -254,14 +255,14 @@ public final class SettingsFile {
   }
 
   private static <T> Map<Kind, T> mapByKind(
-      SortedMap<Kind, KindSection> kinds, Function<KindSection, T> getter) {
+      SortedMap<Kind, RecordKindSection> kinds, Function<RecordKindSection, T> getter) {
     Map<Kind, T> each = new TreeMap<>();
     kinds.forEach((kind, section) -> each.put(kind, getter.apply(section)));
     return each;
   }
 
   private static NodeConfig.Materialise buildStandbySyncConfig(
-      SortedMap<Kind, KindSection> kinds, int cpuPercent) {
+      SortedMap<Kind, RecordKindSection> kinds, int cpuPercent) {
     Map<Feed, Boolean> exceptions = new TreeMap<>();
     kinds.values().forEach(kind -> exceptions.putAll(kind.standbySyncOverrides()));
     Set<Kind> continuous = new TreeSet<>();
@@ -272,7 +273,10 @@ public final class SettingsFile {
           }
         });
     return new NodeConfig.Materialise(
-        continuous, exceptions, mapByKind(kinds, KindSection::standbySyncInterval), cpuPercent);
+        continuous,
+        exceptions,
+        mapByKind(kinds, RecordKindSection::standbySyncInterval),
+        cpuPercent);
   }
 
   private Optional<InetSocketAddress> readMetricsAddress(ConfigSection metrics) {

@@ -39,13 +39,13 @@ public final class SettingsReference {
 
   /** Returns all configuration keys, in the order of {@link SettingDescriptions}. */
   public static List<Setting> all() {
-    Map<String, ConfigKeyRecorder.KeySpec> keySpecs = keysReadByParser();
-    keySpecs.putAll(SettingTypeOverrides.all());
+    Map<String, ConfigReferenceKeyRecorder.KeySpec> keySpecs = keysReadByParser();
+    keySpecs.putAll(ConfigReferenceTypesAndDefaults.all());
     List<Setting> all = new ArrayList<>();
     SettingDescriptions.all()
         .forEach(
             (path, text) -> {
-              ConfigKeyRecorder.KeySpec spec = keySpecs.get(path);
+              ConfigReferenceKeyRecorder.KeySpec spec = keySpecs.get(path);
               if (spec != null) {
                 String type = spec.type().isEmpty() ? "text" : spec.type();
                 all.add(new Setting(path, type, spec.defaultValue(), spec.required(), text));
@@ -58,14 +58,14 @@ public final class SettingsReference {
    * Returns the keys that the configuration parser reads, indexed by their path below {@code
    * ssyncd}.
    */
-  static Map<String, ConfigKeyRecorder.KeySpec> keysReadByParser() {
-    ConfigKeyRecorder keys = new ConfigKeyRecorder();
+  static Map<String, ConfigReferenceKeyRecorder.KeySpec> keysReadByParser() {
+    ConfigReferenceKeyRecorder keys = new ConfigReferenceKeyRecorder();
     Config file = ConfigFactory.parseString(SAMPLE_CONFIG);
     for (Kind kind : RecordKinds.readersByKind().keySet()) {
       file = file.withValue("ssyncd." + kind.word(), loadSampleConfigSection(kind));
     }
     SettingsFile.recordKeysReadByParser(file.root(), keys);
-    Map<String, ConfigKeyRecorder.KeySpec> keySpecs = new java.util.TreeMap<>();
+    Map<String, ConfigReferenceKeyRecorder.KeySpec> keySpecs = new java.util.TreeMap<>();
     keys.leafKeys()
         .forEach((path, spec) -> keySpecs.put(path.replaceFirst("^ssyncd\\.", ""), spec));
     keySpecs.remove("ssyncd");

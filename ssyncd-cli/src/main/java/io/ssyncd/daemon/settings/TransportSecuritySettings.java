@@ -75,7 +75,7 @@ final class TransportSecuritySettings {
       }
       Optional<TlsFiles> read = readTlsPaths(cluster, tls, files);
       tls.reportUnknownKeys();
-      read.ifPresent(found -> self.ifPresent(name -> validateCredentials(tls, found, name)));
+      read.ifPresent(found -> self.ifPresent(name -> validateCertificatesAndKey(tls, found, name)));
       return read;
     }
     tls.reportUnknownKeys();
@@ -101,7 +101,7 @@ final class TransportSecuritySettings {
     return all ? Optional.of(new TlsFiles(certificate, key, ca)) : Optional.empty();
   }
 
-  private void validateCredentials(ConfigSection tls, TlsFiles files, MemberName self) {
+  private void validateCertificatesAndKey(ConfigSection tls, TlsFiles files, MemberName self) {
     List<CredentialsException> unread = Credentials.unread(files);
     unread.forEach(TransportSecuritySettings::rethrowIfDiskError);
     if (!unread.isEmpty()) {
@@ -132,7 +132,8 @@ final class TransportSecuritySettings {
     // wrongly reject it.
     boolean loopback =
         areAllMembersOnLoopback(
-            members, tlsSectionPresent ? HostLookup::await : HostLookup::awaitWithoutTimeout);
+            members,
+            tlsSectionPresent ? HostLookup::awaitResultOrTimeout : HostLookup::awaitWithoutTimeout);
     if (!tlsSectionPresent && !loopback) {
       cluster.wrong(
           "tls",
@@ -158,7 +159,8 @@ final class TransportSecuritySettings {
    * Returns whether members communicate in plain text and at least one has a non-loopback address.
    */
   static boolean isUnencryptedOnNetwork(LogConfig log) {
-    return log.tls().isEmpty() && !areAllMembersOnLoopback(log.members(), HostLookup::await);
+    return log.tls().isEmpty()
+        && !areAllMembersOnLoopback(log.members(), HostLookup::awaitResultOrTimeout);
   }
 
   /** Rethrows a disk I/O error, so that it is not reported as a configuration mistake. */

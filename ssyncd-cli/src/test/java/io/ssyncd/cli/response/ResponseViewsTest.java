@@ -24,15 +24,15 @@ class ResponseViewsTest {
     assertThat(status.standbySyncStatuses()).isEmpty();
     assertThat(status.recordCounts()).isEmpty();
     assertThat(status.keepalived().vipLocation()).isEqualTo("unwatched");
-    assertThat(status.localWriteStatusAt(3).hasLastError()).isFalse();
+    assertThat(status.localWriteStatusAt(3).hasLastWriteError()).isFalse();
   }
 
   @Test
   void memberDefaultsToVoterWhenOlderDaemonOmitsFields() throws IOException {
     MemberView member = new MemberView(json("{'name':'lb1','state':null,'lagMs':null}"));
     assertThat(member.isVoter()).isTrue();
-    assertThat(member.hasReadiness()).isFalse();
-    assertThat(member.readiness().components()).isEmpty();
+    assertThat(member.hasReadinessReport()).isFalse();
+    assertThat(member.readinessReport().components()).isEmpty();
     assertThat(member.state()).isEqualTo("-");
     assertThat(member.lagMs()).isEmpty();
   }
@@ -56,7 +56,7 @@ class ResponseViewsTest {
   }
 
   @Test
-  void removedRecordCountsKeepOrderOfJsonResponse() throws IOException {
+  void clearResponseListsRemovedRecordCountsInJsonOrder() throws IOException {
     assertThat(
             new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).removedRecordCountsByTableOrMap())
         .containsExactly(entry("z", 2L), entry("a", 1L));

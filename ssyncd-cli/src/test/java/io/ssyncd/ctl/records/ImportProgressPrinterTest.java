@@ -27,7 +27,7 @@ class ImportProgressPrinterTest {
   }
 
   @Test
-  void reportListsImportedAndRejectedRecordsAndNotes() throws Exception {
+  void importReportListsRecordCountsRejectionsAndDaemonNotes() throws Exception {
     String json =
         """
         {"version":1,"master":"10.0.0.1:7777","connected":true,"connections":2,"seconds":12,

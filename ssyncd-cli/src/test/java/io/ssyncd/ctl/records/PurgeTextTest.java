@@ -37,7 +37,7 @@ class PurgeTextTest {
   }
 
   @Test
-  void warnsAboutRecordsThatRemainInLocalTables() throws IOException {
+  void purgeWarnsThatRecordsLeftInLocalTablesWillReplicateAgain() throws IOException {
     assertThat(
             PurgeCommand.formatResult(
                 new PurgeResponse(

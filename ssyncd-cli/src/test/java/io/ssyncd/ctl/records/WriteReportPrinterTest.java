@@ -20,7 +20,7 @@ class WriteReportPrinterTest {
    * truncated.
    */
   @Test
-  void dryRunReportsHowManyChangesItsTruncatedListOmits() throws Exception {
+  void dryRunReportEndsWithCountOfUnlistedChanges() throws Exception {
     assertThat(
             report(
                 "{'kind':'recent','scope':'T1','applied':1000,'removed':1,'extra':3,"
@@ -46,7 +46,7 @@ class WriteReportPrinterTest {
   private static List<String> legacyLines(String errors) throws Exception {
     ObjectMapper mapper = new ObjectMapper();
     String json = "{'result':'partial','scopes':[{'kind':'http'}]," + errors + "}";
-    return WriteReportPrinter.legacyResultLines(
+    return WriteReportPrinter.formatLegacyResultLines(
         new WriteResponse(mapper.readTree(json.replace('\'', '"'))),
         mapper.createArrayNode().add("http"),
         ExitCode.REFUSED);
@@ -59,7 +59,7 @@ class WriteReportPrinterTest {
   }
 
   @Test
-  void reportsAllRecordTypesAsFailedWhenErrorSourceIsUnknown() throws Exception {
+  void reportsAllRecordKindsAsFailedIfAnErrorHasNoKind() throws Exception {
     assertThat(legacyLines("'errors':['a','b'],'errorsByKind':{'nft':1}"))
         .containsExactly("error writing http session data", "error writing nft data");
     assertThat(legacyLines("'errors':['from a 1.0.0 daemon']"))

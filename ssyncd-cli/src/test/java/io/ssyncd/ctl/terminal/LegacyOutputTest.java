@@ -202,7 +202,7 @@ class LegacyOutputTest {
   }
 
   @Test
-  void errorsGoToStandardErrorAndIntoTheExitCode() throws Exception {
+  void failedCommandPrintsToStandardErrorAndSetsExitCode() throws Exception {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     ByteArrayOutputStream err = new ByteArrayOutputStream();
     String socket = dir.resolve("absent.sock").toString();
@@ -285,7 +285,7 @@ class LegacyOutputTest {
   }
 
   @Test
-  void printsReadableMessagesInsteadOfLegacyOutputOnATerminal() throws Exception {
+  void legacyCommandsPrintFullSentencesWhenOutputIsATerminal() throws Exception {
     ControlRequestDispatcher done =
         (request, reply) -> reply.sendResult(0, resultWithFirstFlag(true).put("result", "ok"));
     assertThat(terminalOutput(done, "start", "http", "f1"))

@@ -3,8 +3,8 @@ package io.ssyncd.ctl.view;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.DataActionResponse;
 import io.ssyncd.cli.response.DataStatusResponse;
+import io.ssyncd.cli.response.DatasetCommandResponse;
 import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.client.JsonText;
 import java.io.IOException;
@@ -67,7 +67,7 @@ class DatasetTextTest {
   void dataDropDryRunPrintsWhatWouldBeDestroyed() throws IOException {
     assertThat(
             DatasetText.formatDropResult(
-                new DataActionResponse(
+                new DatasetCommandResponse(
                     JsonText.parse("{\"dryRun\": true, \"dropped\": [\"t/c/x\"]}"))))
         .isEqualTo("would destroy t/c/x\n");
   }

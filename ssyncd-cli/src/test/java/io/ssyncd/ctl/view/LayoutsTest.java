@@ -465,7 +465,7 @@ class LayoutsTest {
   }
 
   @Test
-  void rateIsZeroWhenCounterDecreases() {
+  void logEntryRateIsZeroWhenAppliedIndexDecreases() {
     ObjectNode before = healthyStatus(1, 0);
     ObjectNode after =
         healthyStatus(1, 0).put("appliedIndex", 1).put("at", NOW.plusSeconds(1).toString());

@@ -34,7 +34,8 @@ public final class ControlClientProcess {
 
   private static String sendRequest(Path control, String request) {
     try (SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
-      channel.connect(UnixDomainSocketAddress.of(ControlAccessRole.mostPrivilegedSocket(control)));
+      channel.connect(
+          UnixDomainSocketAddress.of(ControlAccessRole.mostPrivilegedAccessibleSocket(control)));
       channel.write(ByteBuffer.wrap((request + "\n").getBytes(UTF_8)));
       channel.shutdownOutput();
       return new BufferedReader(Channels.newReader(channel, UTF_8)).readLine();

@@ -70,7 +70,7 @@ public class SessionLocationOutputTest {
   }
 
   @Test
-  void legacyListingShowsServiceIndexOrRawIdIfServiceIsUnknown() throws Exception {
+  void legacyListingFallsBackToRawIdForUnknownService() throws Exception {
     ByteArrayOutputStream text = new ByteArrayOutputStream();
     items("show", "kind", "http").forEach(new LegacyListingWriter(text::writeBytes)::writeSession);
 
@@ -129,7 +129,7 @@ public class SessionLocationOutputTest {
   }
 
   @Test
-  void purgeMatchesSessionsOfServicesUnknownToLocalPound() throws Exception {
+  void purgeMatchesSessionEvenIfLocalPoundLacksItsService() throws Exception {
     ObjectNode request = JsonNodeFactory.instance.objectNode().put("verb", "purge");
     request.put("key", "lost").put("dryRun", true).put("scope", "shop");
 

@@ -8,7 +8,7 @@ import io.ssyncd.files.FileSets;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.TreeEntry;
-import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.node.Warning;
 import java.io.FileNotFoundException;
 import java.io.IOException;
@@ -105,7 +105,7 @@ final class FakeFileSets implements FileSets {
   }
 
   @Override
-  public CompletableFuture<FileSetVersion> restoreLastStoredVersion(String name) {
+  public CompletableFuture<FileSetVersion> installLastLocallyStoredVersion(String name) {
     receivedCalls.add("last known " + name);
     return nextResult;
   }
@@ -116,7 +116,7 @@ final class FakeFileSets implements FileSets {
   }
 
   @Override
-  public byte[] read(String name, Hash hash, int most) throws IOException {
+  public byte[] readFileContent(String name, Hash hash, int most) throws IOException {
     byte[] bytes = contents.get(hash);
     if (bytes == null) {
       throw new FileNotFoundException(hash.toString());
@@ -148,7 +148,7 @@ final class FakeFileSets implements FileSets {
   }
 
   @Override
-  public SortedMap<String, List<WithheldPath>> withheldPaths() {
+  public SortedMap<String, List<UnpublishablePath>> withheldPaths() {
     return new TreeMap<>();
   }
 

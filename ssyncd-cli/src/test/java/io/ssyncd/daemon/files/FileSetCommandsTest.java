@@ -16,11 +16,11 @@ import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.files.ConflictDismissalResult;
 import io.ssyncd.files.FileSet;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetStatus.MemberCopyStatus;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.log.LogUnavailableException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -46,12 +46,12 @@ class FileSetCommandsTest {
 
   @TempDir Path dir;
   private FakeFileSets sets;
-  private FileSetDaemonIntegration part;
+  private FileSetControlAndMonitoring part;
 
   @BeforeEach
   void open() throws IOException {
     sets = new FakeFileSets(makeWorldReadable(Files.createDirectory(dir.resolve("web"))));
-    part = new FileSetDaemonIntegration(sets);
+    part = new FileSetControlAndMonitoring(sets);
   }
 
   /**
@@ -134,21 +134,21 @@ class FileSetCommandsTest {
   void publishIsRetryableAfterConflictButNotAfterFailedCheckCommand() throws Exception {
     sets.nextResult =
         CompletableFuture.failedFuture(
-            new RefusedException(
-                RefusedException.RefusalReason.CHECK, "lb2: line 7: no such backend"));
+            new FileSetRefusedException(
+                FileSetRefusedException.RefusalReason.CHECK, "lb2: line 7: no such backend"));
     RecordingReply refused = sendRequest(ROOT, "files-write", request());
     assertThat(refused.exit).isEqualTo(ExitCode.REFUSED);
     assertThat(refused.error).isEqualTo("lb2: line 7: no such backend");
 
     sets.nextResult =
         CompletableFuture.failedFuture(
-            new RefusedException(
-                RefusedException.RefusalReason.CONFLICT, "version 9 of lb2 came first"));
+            new FileSetRefusedException(
+                FileSetRefusedException.RefusalReason.CONFLICT, "version 9 of lb2 came first"));
     assertThat(sendRequest(ROOT, "files-write", request()).exit).isEqualTo(ExitCode.TRY_AGAIN);
     sets.nextResult =
         CompletableFuture.failedFuture(
-            new RefusedException(
-                RefusedException.RefusalReason.BUSY, "a.pem is still being written"));
+            new FileSetRefusedException(
+                FileSetRefusedException.RefusalReason.BUSY, "a.pem is still being written"));
     assertThat(sendRequest(ROOT, "files-write", request()).exit).isEqualTo(ExitCode.TRY_AGAIN);
 
     sets.nextResult = CompletableFuture.failedFuture(new LogUnavailableException("no majority"));

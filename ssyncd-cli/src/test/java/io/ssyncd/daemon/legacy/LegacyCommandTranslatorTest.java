@@ -49,7 +49,7 @@ class LegacyCommandTranslatorTest {
    * gigabyte.
    */
   @Test
-  void truncatesResponseWhenUnreadResponsesUseTooMuchMemory() throws IOException {
+  void truncatesResponseWhenOtherClientsHaveFilledBufferLimit() throws IOException {
     ObjectNode item = JSON.objectNode().put("scope", "f1").put("listener", 0).put("service", 0);
     item.put("key", "k".repeat(1_000)).put("lastAccessMs", 5_000).put("address", "10.0.0.1");
     LegacyCommandTranslator translator =

@@ -129,7 +129,7 @@ class LegacyControlSocketTest {
   }
 
   @Test
-  void replacesSocketOnlyAfterLegacyDaemonExits() throws IOException {
+  void takesOverSocketPathOnlyAfterLegacyDaemonReleasesIt() throws IOException {
     Path path = dir.resolve("ssyncd_path");
     ServerSocketChannel old = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
     old.bind(UnixDomainSocketAddress.of(path));

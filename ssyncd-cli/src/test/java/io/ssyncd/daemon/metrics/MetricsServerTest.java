@@ -24,7 +24,8 @@ class MetricsServerTest {
 
   @Test
   void exportsRaftLogCounters() {
-    var counted = new RaftEventCollector(() -> Map.of("net_tls_failures", 3L)).collect().get(0);
+    var counted =
+        new RaftEventMetricsCollector(() -> Map.of("net_tls_failures", 3L)).collect().get(0);
 
     assertThat(counted.getMetadata().getPrometheusName()).isEqualTo("ssyncd_log_events");
     assertThat(counted.getDataPoints())

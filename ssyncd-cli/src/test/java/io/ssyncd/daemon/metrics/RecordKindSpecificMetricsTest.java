@@ -22,7 +22,7 @@ class RecordKindSpecificMetricsTest {
   @Test
   void exportsGaugesAndCountersSuppliedByEachRecordType() {
     MetricsBuilder metrics = new MetricsBuilder();
-    RecordKindSpecificMetrics.addAllToScrape(
+    RecordKindSpecificMetrics.addKindSpecificMetricsToScrape(
         List.of(
             feed(Feed.farm("f1")),
             feed(

@@ -16,7 +16,7 @@ class CachedJsonDocumentTest {
   }
 
   @Test
-  void returnsCachedBodyUntilItExpires() {
+  void returnsCachedJsonUntilCacheExpires() {
     CachedJsonDocument shared = new CachedJsonDocument(this::make, Duration.ofDays(1));
     HttpResponseBody first = shared.get();
 
@@ -26,7 +26,7 @@ class CachedJsonDocumentTest {
   }
 
   @Test
-  void regeneratesExpiredBody() {
+  void regeneratesJsonAfterCacheExpires() {
     CachedJsonDocument shared = new CachedJsonDocument(this::make, Duration.ZERO);
 
     assertThat(shared.get()).isNotSameAs(shared.get());

@@ -21,7 +21,7 @@ class HostHeaderCheckTest {
         "LB1.example.org:7780"
       })
   void acceptsIpAddressesShortNamesAndConfiguredHostName(String header) {
-    assertThat(own.isAllowed(header)).isTrue();
+    assertThat(own.isHostHeaderAllowed(header)).isTrue();
   }
 
   @ParameterizedTest
@@ -37,11 +37,11 @@ class HostHeaderCheckTest {
         "[::1].evil.example"
       })
   void rejectsHostNamesThatAllowDnsRebinding(String header) {
-    assertThat(own.isAllowed(header)).isFalse();
+    assertThat(own.isHostHeaderAllowed(header)).isFalse();
   }
 
   @Test
   void rejectsMissingHostHeader() {
-    assertThat(own.isAllowed(null)).isFalse();
+    assertThat(own.isHostHeaderAllowed(null)).isFalse();
   }
 }

@@ -105,7 +105,7 @@ class StatusPageTest {
    * different page.
    */
   @Test
-  void statusJsonIncludesThePageVersion() throws IOException {
+  void statusJsonCarriesSameVersionAsHtmlPage() throws IOException {
     Matcher edition =
         Pattern.compile("data-page=\"([^\"]+)\"").matcher(sendRequest("GET /", "Host: lb1"));
 
@@ -126,7 +126,7 @@ class StatusPageTest {
 
   @Test
   void hourlyHistoryIsServedAsSoonAsOneSampleExists() throws IOException {
-    page.takeSample();
+    page.recordChartSample();
 
     assertThat(sendRequest("GET /hour.json", "Host: lb1"))
         .contains("\"stepMs\":20000", "{\"path\":[\"http\",\"shop\"],\"values\":[7]}");

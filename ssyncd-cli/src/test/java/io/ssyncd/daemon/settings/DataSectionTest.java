@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.SnapshotRetention;
 import io.ssyncd.log.tls.Authority;
 import java.io.IOException;
@@ -28,11 +28,12 @@ class DataSectionTest {
     Authority.create(dir, "ssyncd").issue("lb1", 825, dir);
   }
 
-  private static DataConfig read(String data) throws IOException, SettingsException {
+  private static DatasetReplicationConfig read(String data) throws IOException, SettingsException {
     return read("certificate = DIR/lb1.crt, key = DIR/lb1.key, ca = DIR/ca.crt", data);
   }
 
-  private static DataConfig read(String tls, String data) throws IOException, SettingsException {
+  private static DatasetReplicationConfig read(String tls, String data)
+      throws IOException, SettingsException {
     String text =
         """
         ssyncd {
@@ -75,13 +76,13 @@ class DataSectionTest {
     assertThat(read(defaults + sets))
         .isEqualTo(read(sets))
         .isEqualTo(
-            new DataConfig(
+            new DatasetReplicationConfig(
                 7778, Duration.ofMinutes(1), keep, Duration.ofDays(7), 10, 50_000_000, 2, both));
   }
 
   @Test
   void omittedRetentionPeriodsKeepTheirDefaults() throws Exception {
-    DataConfig data = read("keep.hours = 4");
+    DatasetReplicationConfig data = read("keep.hours = 4");
     assertThat(data.retention()).isEqualTo(new SnapshotRetention(0, 10, 4, 14));
   }
 

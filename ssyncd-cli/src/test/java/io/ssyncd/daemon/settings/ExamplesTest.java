@@ -97,7 +97,7 @@ class ExamplesTest {
    * node name.
    */
   @Test
-  void packagedConfigurationRequiresSettingNodeName() {
+  void packagedConfigurationIsInvalidUntilNodeNameIsSet() {
     assertThatExceptionOfType(SettingsException.class)
         .isThrownBy(() -> SettingsFile.read(PACKAGED))
         .satisfies(

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigUtil;
 import io.ssyncd.daemon.hooks.HookEvent;
-import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.SnapshotRetention;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.AddressRange;
@@ -27,7 +27,7 @@ import io.ssyncd.source.recent.Conntrack;
 import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.TablePolicy;
 import io.ssyncd.source.recent.TablePolicy.Hits;
-import io.ssyncd.testkit.release.Releases;
+import io.ssyncd.testkit.release.EarlierReleases;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -49,9 +49,9 @@ import org.junit.jupiter.params.provider.MethodSource;
  * meaning.
  */
 class ReleasedSettingsTest {
-  private static final String ALL = "io.ssyncd.testkit.release.Releases#allVersions";
+  private static final String ALL = "io.ssyncd.testkit.release.EarlierReleases#allVersions";
   private static final String RECORDED =
-      "io.ssyncd.testkit.release.Releases#releasesWithRecordedData";
+      "io.ssyncd.testkit.release.EarlierReleases#releasesWithBaselineData";
   private static final Feed MAPS = new Feed(Kind.NFT, Feed.ALL_TABLES);
 
   @TempDir static Path etc;
@@ -119,7 +119,7 @@ class ReleasedSettingsTest {
     NodeConfig node = settings.node();
     assertThat(node.dataDirectory()).isEqualTo(Path.of("/var/lib/ssyncd"));
     List<Feed> feeds = new ArrayList<>(List.of(Feed.farm("shop"), Feed.farm("api"), Feed.RECENT));
-    if (!release.equals(Releases.FIRST)) {
+    if (!release.equals(EarlierReleases.FIRST)) {
       feeds.add(MAPS);
     }
     assertThat(node.feeds()).containsExactlyInAnyOrderElementsOf(feeds);
@@ -183,7 +183,7 @@ class ReleasedSettingsTest {
     assertThat(settings.hooks().commands())
         .containsEntry(HookEvent.INGESTING, List.of("/bin/true", "up"))
         .containsEntry(HookEvent.FOLLOWER, List.of("/bin/true"))
-        .hasSize(release.equals(Releases.FIRST) ? 2 : 11);
+        .hasSize(release.equals(EarlierReleases.FIRST) ? 2 : 11);
     assertThat(settings.hooks().timeout()).isEqualTo(Duration.ofSeconds(12));
   }
 
@@ -283,7 +283,7 @@ class ReleasedSettingsTest {
                 13));
     assertThat(settings.data())
         .contains(
-            new DataConfig(
+            new DatasetReplicationConfig(
                 7781,
                 Duration.ofSeconds(33),
                 new SnapshotRetention(1, 2, 3, 4),

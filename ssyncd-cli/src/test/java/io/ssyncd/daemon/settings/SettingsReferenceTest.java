@@ -46,7 +46,7 @@ class SettingsReferenceTest {
     return found.orElseThrow(() -> new AssertionError("no key " + path + ": " + keys()));
   }
 
-  private static Map<String, ConfigKeyRecorder.KeySpec> keys() {
+  private static Map<String, ConfigReferenceKeyRecorder.KeySpec> keys() {
     return SettingsReference.keysReadByParser();
   }
 
@@ -62,9 +62,9 @@ class SettingsReferenceTest {
   void documentedDefaultsMatchActualDefaults() throws SettingsException {
     String minimal = "ssyncd { node = a, cluster.members.a.address = \"127.0.0.1:1\", data {} }";
     Map<String, String> used = SettingsFile.parse(minimal, "test").values();
-    assertThat(keys().keySet()).containsAll(SettingTypeOverrides.all().keySet());
+    assertThat(keys().keySet()).containsAll(ConfigReferenceTypesAndDefaults.all().keySet());
     assertThat(
-            SettingTypeOverrides.all().keySet().stream()
+            ConfigReferenceTypesAndDefaults.all().keySet().stream()
                 .filter(used::containsKey)
                 .filter(key -> !key.startsWith("promotion.")))
         .contains("control.mode", "data.limit", "metrics.listen", "nft.materialise")

@@ -1,6 +1,6 @@
 package io.ssyncd.data.cluster;
 
-import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.SnapshotRetention;
@@ -94,7 +94,7 @@ record DatasetCatalogue(
    * Returns the snapshots that the other members need as the base of their next incremental
    * transfer.
    */
-  Set<GenerationName> incrementalBases() {
+  Set<GenerationName> baseSnapshotsNeededByReplicas() {
     return replicas.values().stream()
         .flatMap(ReplicaState::incrementalBases)
         .map(Generation::name)
@@ -230,7 +230,7 @@ record DatasetCatalogue(
    * omitted unless a replica needs them. Members that have left the cluster are also omitted.
    */
   DatasetCatalogue withRetentionPolicyApplied(
-      DataConfig config, List<ClusterLink.Member> members, long nowMs) {
+      DatasetReplicationConfig config, List<ClusterLink.Member> members, long nowMs) {
     SortedMap<String, ReplicaState> all = new TreeMap<>();
     Set<GenerationName> needed = new HashSet<>(Set.of(newestGeneration().name()));
     for (ClusterLink.Member member : members) {

@@ -81,7 +81,7 @@ final class DatasetCatalogueTable {
     return Outcome.APPLIED;
   }
 
-  byte[] snapshot() {
+  byte[] encodeForRaftSnapshot() {
     SortedMap<String, DatasetCatalogue> now = catalogues;
     return DatasetCodec.encodeMessage(
         out -> {
@@ -102,8 +102,8 @@ final class DatasetCatalogueTable {
     catalogues = read;
   }
 
-  long digest() {
-    return hash(snapshot());
+  long digestOfAllCatalogues() {
+    return hash(encodeForRaftSnapshot());
   }
 
   private static long digestOf(@Nullable DatasetCatalogue catalogue) {

@@ -1,7 +1,7 @@
 package io.ssyncd.data.cluster;
 
-import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.stream.DatasetStreamClient;
 import io.ssyncd.data.stream.DatasetStreamServer;
 import io.ssyncd.data.stream.DatasetTls;
@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
 final class DatasetClusterAccess {
   private static final Logger log = LoggerFactory.getLogger(DatasetClusterAccess.class);
 
-  final DataConfig config;
+  final DatasetReplicationConfig config;
   final String self;
   final ClusterLink link;
   final TransferThrottle throttle;
@@ -35,7 +35,10 @@ final class DatasetClusterAccess {
   private final Optional<DatasetTls> tls;
 
   DatasetClusterAccess(
-      DataConfig config, LogConfig logConfig, ClusterLink link, DatasetCatalogueTable table) {
+      DatasetReplicationConfig config,
+      LogConfig logConfig,
+      ClusterLink link,
+      DatasetCatalogueTable table) {
     this.config = config;
     this.self = logConfig.member();
     this.link = link;
@@ -77,11 +80,12 @@ final class DatasetClusterAccess {
    * Waits until this member has applied all committed log entries, so that it never changes the
    * disk on the basis of stale dataset metadata (Raft paper, section 8).
    */
-  void awaitReadBarrier() throws IOException {
+  void awaitCommittedEntriesApplied() throws IOException {
     BlockingWaits.awaitResult(link.barrier());
   }
 
-  void commit(String datasetName, @Nullable DatasetCatalogue before, DatasetCatalogue next)
+  void commitCatalogueToRaftLog(
+      String datasetName, @Nullable DatasetCatalogue before, DatasetCatalogue next)
       throws IOException {
     Outcome outcome =
         BlockingWaits.awaitResult(
@@ -105,9 +109,9 @@ final class DatasetClusterAccess {
     return link.members().stream().filter(each -> !each.witness()).toList();
   }
 
-  boolean isReachable(String name) {
+  boolean isReachableNonWitness(String memberName) {
     return nonWitnessMembers().stream()
-        .anyMatch(each -> each.name().equals(name) && each.reachable());
+        .anyMatch(each -> each.name().equals(memberName) && each.reachable());
   }
 
   Optional<DatasetMemberStatus> lastReportedStatus(String memberName) {
@@ -126,11 +130,11 @@ final class DatasetClusterAccess {
         tls());
   }
 
-  DatasetStreamServer listen(DatasetStreamServer.Handler handler) throws IOException {
+  DatasetStreamServer listenOnDataPort(DatasetStreamServer.Handler handler) throws IOException {
     return new DatasetStreamServer(
         new InetSocketAddress(logConfig.self().host(), config.port()),
         tls(),
-        this::isAllowedAddress,
+        this::acceptsConnectionsFrom,
         handler);
   }
 
@@ -141,7 +145,7 @@ final class DatasetClusterAccess {
                 "datasets require TLS between members. Configure cluster.tls"));
   }
 
-  private boolean isAllowedAddress(InetAddress address) {
+  private boolean acceptsConnectionsFrom(InetAddress address) {
     return logConfig.allow().stream().anyMatch(range -> range.contains(address))
         || nonWitnessMembers().stream()
             .flatMap(each -> link.host(each.name()).stream())

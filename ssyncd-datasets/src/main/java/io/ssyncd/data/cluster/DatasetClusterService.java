@@ -1,10 +1,10 @@
 package io.ssyncd.data.cluster;
 
-import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.DatasetApplicationControl;
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.DatasetStatus;
 import io.ssyncd.data.Datasets;
 import io.ssyncd.data.Generation;
@@ -38,7 +38,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   /** Identifies this service's entries in the Raft log. See {@link ClusterService#code}. */
   public static final int CODE = 129;
 
-  private final DataConfig config;
+  private final DatasetReplicationConfig config;
   private final LogConfig logConfig;
   private final Function<Dataset, DatasetDriver> drivers;
   private final DatasetApplicationControl applications;
@@ -51,7 +51,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   /** Creates the service. Replication begins when the member starts. */
   public DatasetClusterService(
-      DataConfig config,
+      DatasetReplicationConfig config,
       LogConfig logConfig,
       Function<Dataset, DatasetDriver> drivers,
       DatasetApplicationControl applications) {
@@ -148,7 +148,9 @@ public final class DatasetClusterService implements ClusterService, Datasets {
             worker == null
                 ? Readiness.unavailable("the dataset is missing from data.sets on this member")
                 : worker.failoverReadiness(
-                    catalogue, currentSupervisor.view.leaderHasUnreplicatedParts(set, catalogue)));
+                    catalogue,
+                    currentSupervisor.view.leaderHasUnreplicatedMountsOrSubvolumes(
+                        set, catalogue)));
       }
     }
     return subjects;
@@ -168,7 +170,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public CompletionStage<Void> beforeTransfer(String successor) {
-    return runInBackground(() -> requireRunningSupervisor().awaitSuccessorCatchUp(successor));
+    return runInBackground(() -> requireRunningSupervisor().awaitNextLeaderCatchUp(successor));
   }
 
   @Override
@@ -205,12 +207,12 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public long stateDigest() {
-    return table.digest();
+    return table.digestOfAllCatalogues();
   }
 
   @Override
   public void writeSnapshot(OutputStream to) throws IOException {
-    to.write(table.snapshot());
+    to.write(table.encodeForRaftSnapshot());
   }
 
   @Override

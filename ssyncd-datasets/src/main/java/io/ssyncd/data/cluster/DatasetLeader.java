@@ -89,7 +89,7 @@ final class DatasetLeader {
    * Returns the current leadership term, or null if this member is not the leader or has already
    * handed the dataset over to a newer leader.
    */
-  @Nullable LeadershipTerm activeTerm() {
+  @Nullable LeadershipTerm currentTermIfLeader() {
     LeadershipTerm term = latestTerm;
     return term != null && term.fence().holds() && term.epoch() > state.releasedToEpoch
         ? term
@@ -106,7 +106,7 @@ final class DatasetLeader {
    */
   Generation startReplication(boolean restartIfAlreadyStarted, Runnable scheduleCycle)
       throws IOException {
-    cluster.awaitReadBarrier();
+    cluster.awaitCommittedEntriesApplied();
     DatasetCatalogue before = cluster.findCatalogue(name);
     if (before != null && !restartIfAlreadyStarted) {
       throw DatasetException.refused(
@@ -115,14 +115,14 @@ final class DatasetLeader {
               + " is already started. Use --force to restart replication from this member's"
               + " data");
     }
-    LeadershipTerm term = requireLeadership();
+    LeadershipTerm term = awaitLeadershipTermOrThrow();
     local.disk.checkHostRequirements();
     local.disk.recoverInterruptedOperations(term.epoch());
     String id = local.disk.adoptExistingDataAsLiveDataset(term.epoch());
     Generation first =
         local.takeInitialSnapshot(
             term.epoch(), before == null ? 0 : before.newestGeneration().name().number());
-    cluster.commit(
+    cluster.commitCatalogueToRaftLog(
         name,
         before,
         new DatasetCatalogue(
@@ -134,14 +134,15 @@ final class DatasetLeader {
             new TreeMap<>()));
     state.liveEpoch = 0;
     scheduleCycle.run();
-    Generation captured = takeAndCommitSnapshot(term, SyncMode.ROUTINE);
+    Generation captured = takeAndCommitSnapshot(term, DatasetSyncUrgency.ROUTINE);
     state.diskStatus = local.disk.diskStatus();
     return captured;
   }
 
   /** Takes a snapshot on request, outside the periodic schedule, and records it in the Raft log. */
   DatasetSnapshotResponse takeSnapshotOnRequest() throws IOException {
-    Generation captured = takeAndCommitSnapshot(requireLeadership(), SyncMode.FORCED);
+    Generation captured =
+        takeAndCommitSnapshot(awaitLeadershipTermOrThrow(), DatasetSyncUrgency.FORCED);
     // Refresh the disk status now, so that a warning about unreplicated mounts or subvolumes
     // appears at once.
     state.diskStatus = local.disk.diskStatus();
@@ -154,7 +155,8 @@ final class DatasetLeader {
    *
    * @return the newest snapshot generation, which is the previous one if the data has not changed
    */
-  Generation takeAndCommitSnapshot(LeadershipTerm term, SyncMode mode) throws IOException {
+  Generation takeAndCommitSnapshot(LeadershipTerm term, DatasetSyncUrgency mode)
+      throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     if (catalogue.epoch() == term.epoch()
         && term.ready().isDone()
@@ -180,15 +182,15 @@ final class DatasetLeader {
       // would otherwise not be replicated.
       local.disk.makeAvailableToApplications(term.epoch());
     }
-    if (mode == SyncMode.ROUTINE) {
-      local.requireFreeSpace(catalogue, cluster::isReachable);
+    if (mode == DatasetSyncUrgency.ROUTINE) {
+      local.requireFreeSpace(catalogue, cluster::isReachableNonWitness);
     }
     DatasetCatalogue next =
         catalogue
             .withNewestGeneration(local.snapshotIfChanged(catalogue, mode))
             .withRetentionPolicyApplied(
                 cluster.config, cluster.nonWitnessMembers(), System.currentTimeMillis());
-    cluster.commit(name, catalogue, next);
+    cluster.commitCatalogueToRaftLog(name, catalogue, next);
     local.pruneObsoleteSnapshots(next, next.newestGeneration());
     return next.newestGeneration();
   }
@@ -200,7 +202,7 @@ final class DatasetLeader {
     try {
       return takeover.takeOverDataset(epoch);
     } catch (IOException e) {
-      if (activeTerm() != null) {
+      if (currentTermIfLeader() != null) {
         state.takeoverFailed = true;
       }
       throw e;
@@ -223,9 +225,10 @@ final class DatasetLeader {
     }
   }
 
-  private LeadershipTerm requireLeadership() throws IOException {
-    BlockingWaits.pollUntil(() -> activeTerm() != null || !cluster.link.leads(), PROMOTION_TIMEOUT);
-    LeadershipTerm term = activeTerm();
+  private LeadershipTerm awaitLeadershipTermOrThrow() throws IOException {
+    BlockingWaits.pollUntil(
+        () -> currentTermIfLeader() != null || !cluster.link.leads(), PROMOTION_TIMEOUT);
+    LeadershipTerm term = currentTermIfLeader();
     if (term == null) {
       throw new IOException(
           cluster.self

@@ -16,7 +16,7 @@ final class DatasetReplicaUpdater {
   final LongAdder pulledBytes = new LongAdder();
   private final DatasetClusterAccess cluster;
   private final LocalDataset local;
-  private final FullCopyFallback fallback;
+  private final FullTransferFallback fallback;
   private volatile @Nullable ActiveConnection activeConnection;
   private volatile boolean livePathBlocked;
 
@@ -32,7 +32,7 @@ final class DatasetReplicaUpdater {
   DatasetReplicaUpdater(DatasetClusterAccess cluster, LocalDataset local) {
     this.cluster = cluster;
     this.local = local;
-    this.fallback = new FullCopyFallback(local.name);
+    this.fallback = new FullTransferFallback(local.name);
   }
 
   /**
@@ -75,7 +75,7 @@ final class DatasetReplicaUpdater {
    * Pulls one newer snapshot from the leader, if there is one, and tells the leader which snapshot
    * the replica has.
    */
-  Generation updateReplica(DatasetCatalogue catalogue, SyncMode mode) throws IOException {
+  Generation updateReplica(DatasetCatalogue catalogue, DatasetSyncUrgency mode) throws IOException {
     boolean cleared = false;
     try {
       local.takeLiveDatasetOffline(catalogue);
@@ -92,17 +92,17 @@ final class DatasetReplicaUpdater {
       try (RemoteDatasetClient leader =
           connect(catalogue.liveMember(), catalogue.epoch(), cluster.throttle)) {
         Optional<OfferedGeneration> offered =
-            leader.requestOffer(heldGeneration, interruptedGeneration);
+            leader.requestOfferOfNewerSnapshot(heldGeneration, interruptedGeneration);
         interruptedGeneration = null;
         if (offered.isPresent()) {
-          if (mode == SyncMode.ROUTINE) {
-            local.requireFreeSpace(catalogue, cluster::isReachable);
+          if (mode == DatasetSyncUrgency.ROUTINE) {
+            local.requireFreeSpace(catalogue, cluster::isReachableNonWitness);
           }
           heldGeneration = pullSnapshot(offered.get(), catalogue);
           leader.reportNewestLocalGeneration(heldGeneration);
         }
       }
-      cluster.awaitReadBarrier();
+      cluster.awaitCommittedEntriesApplied();
     }
     if (heldGeneration == null) {
       throw new IOException(
@@ -116,11 +116,11 @@ final class DatasetReplicaUpdater {
             .epoch()) {
       local.pruneObsoleteSnapshots(now, heldGeneration);
       if (mode
-          == SyncMode
+          == DatasetSyncUrgency
               // If free space is below data.min-free, this check deletes an old snapshot. Run the
               // check even if nothing was pulled, because another dataset may need the space.
               .ROUTINE) {
-        local.requireFreeSpace(now, cluster::isReachable);
+        local.requireFreeSpace(now, cluster::isReachableNonWitness);
       }
     }
     return heldGeneration;
@@ -129,7 +129,7 @@ final class DatasetReplicaUpdater {
   private Generation pullSnapshot(OfferedGeneration offered, DatasetCatalogue catalogue)
       throws IOException {
     try {
-      fallback.pull(
+      fallback.pullIncrementalOrFullCopy(
           offered.offer(),
           offer ->
               local.pullAndVerifySnapshot(

@@ -51,7 +51,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
           sendOffer(
               requester,
               awaitResultWhileSendingKeepAlives(
-                  set.submitOfferRequest(
+                  set.submitRequestForNewerSnapshot(
                       member,
                       DatasetCodec.readOptionalGeneration(in),
                       DatasetCodec.readOptionalGeneration(in)),
@@ -90,7 +90,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
               DatasetCodec.writeOptional(
                   out, offered.map(OfferedGeneration::generation).orElse(null));
               if (offered.isPresent()) {
-                DatasetCodec.write(out, offered.get().offer().datasetsOrSubvolumes());
+                DatasetCodec.write(out, offered.get().offer().offeredDatasetsOrSubvolumes());
               }
             }));
   }

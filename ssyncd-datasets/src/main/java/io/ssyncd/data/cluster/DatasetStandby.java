@@ -37,7 +37,7 @@ final class DatasetStandby {
    * @return the replica's newest snapshot; null if this member still has the writable dataset, or
    *     if the current leader has not taken over the dataset yet
    */
-  @Nullable Generation syncReplica(SyncMode mode) throws IOException {
+  @Nullable Generation syncReplica(DatasetSyncUrgency mode) throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     if (catalogue.liveMember().equals(cluster.self)) {
       // There is nothing to pull, because this member is the former leader and still has the
@@ -59,8 +59,8 @@ final class DatasetStandby {
    *
    * @param scheduleCycle schedules a regular replication cycle, which then runs after the transfer
    */
-  Generation pullOnOperatorRequest(Runnable scheduleCycle) throws IOException {
-    cluster.awaitReadBarrier();
+  Generation updateReplicaOnOperatorRequest(Runnable scheduleCycle) throws IOException {
+    cluster.awaitCommittedEntriesApplied();
     Generation newest = cluster.requireCatalogue(name).newestGeneration();
     if (cluster.requireCatalogue(name).liveMember().equals(cluster.self)) {
       throw DatasetException.refused(
@@ -74,7 +74,7 @@ final class DatasetStandby {
     // snapshot.
     for (int i = 0; i < 2; i++) {
       local.disk.recoverInterruptedOperations(cluster.epoch());
-      Generation held = syncReplica(SyncMode.FORCED);
+      Generation held = syncReplica(DatasetSyncUrgency.FORCED);
       if (held != null && !newest.isAfter(held)) {
         return held;
       }

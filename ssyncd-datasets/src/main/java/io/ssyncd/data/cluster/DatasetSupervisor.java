@@ -10,7 +10,7 @@ import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
-import io.ssyncd.node.warning.WarningSubjects;
+import io.ssyncd.node.warning.WarningSubjectNames;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
@@ -52,7 +52,7 @@ final class DatasetSupervisor {
   private static final Duration ELECTION_WAIT = Duration.ofSeconds(15);
 
   final DatasetClusterAccess cluster;
-  final DatasetStatusView view;
+  final DatasetStatusReporter view;
   final SortedMap<String, DatasetWorker> workers = new TreeMap<>();
   private final ScheduledExecutorService scheduler =
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("data"));
@@ -67,7 +67,7 @@ final class DatasetSupervisor {
       Function<Dataset, DatasetDriver> drivers,
       DatasetApplicationControl applications) {
     this.cluster = cluster;
-    this.view = new DatasetStatusView(cluster, workers);
+    this.view = new DatasetStatusReporter(cluster, workers);
     localDatasets.forEach(
         set ->
             workers.put(
@@ -95,13 +95,13 @@ final class DatasetSupervisor {
           (name, worker) -> {
             worker.replicaUpdater.cancelTransferFromEarlierEpoch(epoch);
             states.put(name, worker.localCopyState());
-            if (view.isWritableOnLeader(name)) {
+            if (view.isDatasetWritableOnLeader(name)) {
               worker.clearTakeoverFailure();
             }
             wakeWorkerIfEpochOrSnapshotsChanged(name, worker, epoch);
           });
       cluster.link.publish(new DatasetMemberStatus(cluster.config.port(), states).encode());
-      ensureListening();
+      ensureListeningOnDataPort();
       if (cluster.nonWitnessMembers().stream().anyMatch(each -> !each.self() && each.reachable())) {
         successorSeenNanos = System.nanoTime();
       }
@@ -128,13 +128,13 @@ final class DatasetSupervisor {
     }
   }
 
-  private synchronized void ensureListening() {
+  private synchronized void ensureListeningOnDataPort() {
     DatasetStreamServer now = server;
     try {
       if (now != null && !now.isClosed()) {
         now.closeStalledConnections();
       } else if (!scheduler.isShutdown()) {
-        server = cluster.listen(new DatasetRequestHandler(cluster, workers));
+        server = cluster.listenOnDataPort(new DatasetRequestHandler(cluster, workers));
         listenFailure = null;
       }
     } catch (IOException e) {
@@ -158,7 +158,7 @@ final class DatasetSupervisor {
                             .map(
                                 each ->
                                     WarningField.SUBJECT.addToWarningIfAbsent(
-                                        each, WarningSubjects.ofDataset(set)))))
+                                        each, WarningSubjectNames.ofDataset(set)))))
         .toList();
   }
 
@@ -175,7 +175,7 @@ final class DatasetSupervisor {
 
   DatasetSnapshotResponse takeSnapshotOnLeader(String datasetName) throws IOException {
     DatasetWorker worker = requireWorker(datasetName);
-    cluster.awaitReadBarrier();
+    cluster.awaitCommittedEntriesApplied();
     String live = cluster.requireCatalogue(datasetName).liveMember();
     if (live.equals(cluster.self)) {
       return BlockingWaits.awaitResult(worker.submitTakeSnapshot());
@@ -190,10 +190,11 @@ final class DatasetSupervisor {
    * Lets the next leader catch up while the datasets are still writable on this member, so that
    * little data remains to transfer during the leadership transfer.
    */
-  void awaitSuccessorCatchUp(String successor) throws IOException {
+  void awaitNextLeaderCatchUp(String successor) throws IOException {
     long began = System.nanoTime();
-    for (String set : workers.keySet().stream().filter(view::isWritableOnLeader).toList()) {
-      boolean knownIncomplete = view.leaderHasUnreplicatedParts(set, cluster.requireCatalogue(set));
+    for (String set : workers.keySet().stream().filter(view::isDatasetWritableOnLeader).toList()) {
+      boolean knownIncomplete =
+          view.leaderHasUnreplicatedMountsOrSubvolumes(set, cluster.requireCatalogue(set));
       try {
         // Cancel the leadership transfer if the snapshot reveals a new mount or subvolume inside
         // the dataset. Its data is not replicated, so the successor would lack it. The earlier
@@ -205,7 +206,7 @@ final class DatasetSupervisor {
                   + " has a new mount or subvolume that is not replicated. See the warning"
                   + " data-nested in ssyncdctl status on the leader.");
         }
-        cluster.awaitReadBarrier();
+        cluster.awaitCommittedEntriesApplied();
       } catch (IOException e) {
         if (DatasetException.reasonOf(e) == DatasetException.FailureReason.REFUSED) {
           throw e;
@@ -237,7 +238,9 @@ final class DatasetSupervisor {
     Predicate<String> live =
         set ->
             findCatalogue(set)
-                .map(now -> now.liveMember().equals(successor) && view.isWritableOnLeader(set))
+                .map(
+                    now ->
+                        now.liveMember().equals(successor) && view.isDatasetWritableOnLeader(set))
                 .orElse(true);
     if (!BlockingWaits.pollUntil(
         () -> workers.keySet().stream().allMatch(live), HANDOVER_TIMEOUT)) {
@@ -258,13 +261,15 @@ final class DatasetSupervisor {
    * has pulled the datasets that were writable on this member, or a timeout expires.
    */
   void close() {
-    workers.values().forEach(DatasetWorker::stopCycles);
+    workers.values().forEach(DatasetWorker::stopPeriodicReplication);
     DatasetStreamServer port = server;
     try {
       if (port != null && System.nanoTime() - successorSeenNanos < ELECTION_WAIT.toNanos()) {
         long began = System.nanoTime();
         BooleanSupplier allReleased =
-            () -> workers.values().stream().noneMatch(DatasetWorker::isAwaitingHandoverRequest);
+            () ->
+                workers.values().stream()
+                    .noneMatch(DatasetWorker::holdsLiveDatasetNotYetHandedOver);
         if (!BlockingWaits.pollUntil(
                 () ->
                     (allReleased.getAsBoolean()

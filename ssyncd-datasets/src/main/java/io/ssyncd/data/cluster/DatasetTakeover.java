@@ -82,7 +82,7 @@ final class DatasetTakeover {
               from,
               System.currentTimeMillis());
     }
-    cluster.commit(local.name, catalogue, next);
+    cluster.commitCatalogueToRaftLog(local.name, catalogue, next);
     local.disk.makeAvailableToApplications(epoch);
     return next;
   }
@@ -103,7 +103,7 @@ final class DatasetTakeover {
       // Ask the previous leader to hand over the dataset even if it no longer responds through
       // Raft. A daemon that is shutting down stops Raft first and then waits for this request.
       pullSnapshotFromMember(
-          catalogue.liveMember(), remote -> remote.requestHandover(epoch, catalogue));
+          catalogue.liveMember(), remote -> remote.requestDatasetHandover(epoch, catalogue));
     }
     pullNewestSnapshotFromPeers();
     if (newestLocal == null) {
@@ -129,7 +129,8 @@ final class DatasetTakeover {
       if (!member.self()
           && member.reachable()
           && catalogue.newestGeneration().isAfter(newestLocal)) {
-        pullSnapshotFromMember(member.name(), remote -> remote.requestOffer(newestLocal, null));
+        pullSnapshotFromMember(
+            member.name(), remote -> remote.requestOfferOfNewerSnapshot(newestLocal, null));
       }
     }
   }
@@ -166,8 +167,8 @@ final class DatasetTakeover {
                 ? System.nanoTime() + RETRY_TIMEOUT.toNanos()
                 : retryDeadlineNanos;
         if (System.nanoTime() - retryDeadlineNanos > 0
-            || BlockingWaits.pollUntil(() -> !cluster.isReachable(member), RETRY_DELAY)) {
-          if (hasNewer && cluster.isReachable(member) && !yieldedOnce) {
+            || BlockingWaits.pollUntil(() -> !cluster.isReachableNonWitness(member), RETRY_DELAY)) {
+          if (hasNewer && cluster.isReachableNonWitness(member) && !yieldedOnce) {
             // A reachable member has newer data, but pulling it keeps failing. The first time this
             // happens, abort the failover, so that another member can become leader. The second
             // time, continue with this member's older replica, because old data is better than

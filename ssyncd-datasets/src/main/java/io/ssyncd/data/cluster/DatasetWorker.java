@@ -136,7 +136,7 @@ final class DatasetWorker {
    * Returns whether the Raft log names this member as the holder of the writable dataset, and no
    * newer leader has asked this member to hand the dataset over yet.
    */
-  boolean isAwaitingHandoverRequest() {
+  boolean holdsLiveDatasetNotYetHandedOver() {
     DatasetCatalogue catalogue = cluster.findCatalogue(name);
     return catalogue != null
         && catalogue.liveMember().equals(cluster.self)
@@ -152,7 +152,7 @@ final class DatasetWorker {
   }
 
   Future<Generation> submitPullSnapshot() {
-    return submit(() -> standby.pullOnOperatorRequest(this::wake));
+    return submit(() -> standby.updateReplicaOnOperatorRequest(this::wake));
   }
 
   Future<List<String>> submitDropPreservedCopy(String preservedCopy, boolean dryRun) {
@@ -168,7 +168,7 @@ final class DatasetWorker {
    * Queues another member's request for a newer snapshot on the dataset's thread. See {@link
    * SnapshotOfferProvider#offerNewerGeneration}.
    */
-  Future<Optional<OfferedGeneration>> submitOfferRequest(
+  Future<Optional<OfferedGeneration>> submitRequestForNewerSnapshot(
       String member,
       @Nullable Generation requesterNewest,
       @Nullable Generation generationToResume) {
@@ -178,18 +178,18 @@ final class DatasetWorker {
   /**
    * Queues a new leader's request to hand over the dataset. The dataset's worker thread then takes
    * the dataset offline and offers its final snapshot; see {@link
-   * SnapshotOfferProvider#handOverToNewLeader}.
+   * SnapshotOfferProvider#takeOfflineAndOfferFinalSnapshot}.
    *
    * @param epoch the Raft log index at which the new leadership began
    * @param catalogue the new leader's copy of the dataset's metadata
    */
   Future<Optional<OfferedGeneration>> submitHandoverRequest(
       long epoch, DatasetCatalogue catalogue) {
-    return submit(() -> offers.handOverToNewLeader(epoch, catalogue));
+    return submit(() -> offers.takeOfflineAndOfferFinalSnapshot(epoch, catalogue));
   }
 
   /** Stops the periodic replication cycles. Requests from other members are still served. */
-  void stopCycles() {
+  void stopPeriodicReplication() {
     stopping = true;
     replicaUpdater.cancelTransferFromEarlierEpoch(Long.MAX_VALUE);
   }
@@ -235,7 +235,7 @@ final class DatasetWorker {
     long epoch = cluster.epoch();
     long began = System.nanoTime();
     try {
-      Duration pause = snapshotOrPullOnce();
+      Duration pause = takeOrPullSnapshotAndGetNextDelay();
       state.failure = null;
       retryDelay.reset();
       return pause;
@@ -260,31 +260,31 @@ final class DatasetWorker {
     }
   }
 
-  private Duration snapshotOrPullOnce() throws IOException {
+  private Duration takeOrPullSnapshotAndGetNextDelay() throws IOException {
     if (cluster.findCatalogue(name) == null) {
       local.disk.checkHostRequirements();
       return IDLE_INTERVAL;
     }
     try {
-      cluster.awaitReadBarrier();
+      cluster.awaitCommittedEntriesApplied();
     } catch (IOException e) {
       // Log at debug level only, because a separate warning already reports the missing quorum.
       log.debug("Dataset {}: replication is paused until there is a quorum.", name, e);
       return MIN_RETRY_DELAY;
     }
-    recoverAndCheckForUsableData();
-    DatasetLeader.LeadershipTerm now = leader.activeTerm();
+    recoverDiskAndCheckForUsableCopy();
+    DatasetLeader.LeadershipTerm now = leader.currentTermIfLeader();
     try {
       if (now != null) {
         long began = System.nanoTime();
-        leader.takeAndCommitSnapshot(now, SyncMode.ROUTINE);
+        leader.takeAndCommitSnapshot(now, DatasetSyncUrgency.ROUTINE);
         // Followers expect one snapshot per interval, so shorten the delay by the time that this
         // snapshot took. Still wait at least a quarter of the interval, even if the disk is slow.
         Duration every = cluster.config.snapshotInterval();
         return Collections.max(
             List.of(every.minusNanos(System.nanoTime() - began), every.dividedBy(4)));
       }
-      Generation heldGeneration = standby.syncReplica(SyncMode.ROUTINE);
+      Generation heldGeneration = standby.syncReplica(DatasetSyncUrgency.ROUTINE);
       if (heldGeneration != null) {
         state.hasData = true;
       }
@@ -298,7 +298,7 @@ final class DatasetWorker {
     }
   }
 
-  private void recoverAndCheckForUsableData() throws IOException {
+  private void recoverDiskAndCheckForUsableCopy() throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     try {
       // Check the host's requirements in every cycle on a standby or after a failure. An idle

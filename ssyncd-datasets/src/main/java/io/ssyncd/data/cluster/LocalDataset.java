@@ -1,8 +1,8 @@
 package io.ssyncd.data.cluster;
 
-import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.DatasetSnapshot;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.GenerationName;
@@ -27,9 +27,9 @@ final class LocalDataset {
 
   final String name;
   final DatasetDriver disk;
-  private final DataConfig config;
+  private final DatasetReplicationConfig config;
 
-  LocalDataset(String name, DatasetDriver disk, DataConfig config) {
+  LocalDataset(String name, DatasetDriver disk, DatasetReplicationConfig config) {
     this.name = name;
     this.disk = disk;
     this.config = config;
@@ -67,7 +67,8 @@ final class LocalDataset {
    * Takes and returns a new snapshot if the data has changed. Otherwise returns the previous
    * snapshot, marked as still current.
    */
-  Generation snapshotIfChanged(DatasetCatalogue catalogue, SyncMode mode) throws IOException {
+  Generation snapshotIfChanged(DatasetCatalogue catalogue, DatasetSyncUrgency mode)
+      throws IOException {
     long nowMs = System.currentTimeMillis();
     List<DatasetSnapshot> held = disk.snapshots();
     Generation last =
@@ -77,14 +78,16 @@ final class LocalDataset {
     // Check whether the previous snapshot is still complete on this disk. It is incomplete if a
     // child dataset has been renamed or destroyed since the snapshot was taken.
     boolean complete = held.contains(last.snapshot());
-    if (complete && mode == SyncMode.ROUTINE && !disk.mayHaveChangedSinceSnapshot(last.name())) {
+    if (complete
+        && mode == DatasetSyncUrgency.ROUTINE
+        && !disk.mayHaveChangedSinceSnapshot(last.name())) {
       return same;
     }
     GenerationName next = nextGenerationName(catalogue.epoch(), last.name().number(), held);
     boolean hasBase = held.stream().anyMatch(each -> each.name().equals(last.name()));
     long bytes = disk.takeSnapshot(next, hasBase ? last.name() : null);
     if (complete && bytes == 0) {
-      disk.pruneSnapshots(Set.of(next), catalogue.incrementalBases());
+      disk.pruneSnapshots(Set.of(next), catalogue.baseSnapshotsNeededByReplicas());
       return same;
     }
     return new Generation(
@@ -98,13 +101,14 @@ final class LocalDataset {
    * Takes the writable dataset offline, so that a new leader can take it over. Returns the final
    * snapshot for that leader to pull, or null if this disk has none.
    */
-  @Nullable Generation takeOfflineForNewLeader(DatasetCatalogue catalogue) throws IOException {
+  @Nullable Generation takeOfflineAndGetFinalSnapshot(DatasetCatalogue catalogue)
+      throws IOException {
     if (!hasLiveDataset(catalogue)) {
       takeLiveDatasetOffline(catalogue);
       return findLastGenerationTakenAsLeader(catalogue);
     }
     try {
-      disk.takeOffline(catalogue.epoch());
+      disk.makeUnavailableToApplications(catalogue.epoch());
     } catch (DatasetException e) {
       log.warn(
           "Dataset {} could not be taken offline on this member. Further writes to it will not be"
@@ -112,10 +116,10 @@ final class LocalDataset {
               + " Cause: {}",
           name,
           e.getMessage());
-      return snapshotIfChanged(catalogue, SyncMode.FORCED);
+      return snapshotIfChanged(catalogue, DatasetSyncUrgency.FORCED);
     }
-    Generation last = snapshotIfChanged(catalogue, SyncMode.FORCED);
-    disk.convertToReplica(catalogue.epoch());
+    Generation last = snapshotIfChanged(catalogue, DatasetSyncUrgency.FORCED);
+    disk.convertLiveDatasetToReplica(catalogue.epoch());
     return last;
   }
 
@@ -138,7 +142,7 @@ final class LocalDataset {
     if (disk.liveDatasetId() == null) {
       return;
     }
-    disk.takeOffline(catalogue.epoch());
+    disk.makeUnavailableToApplications(catalogue.epoch());
     if (disk.liveDatasetId()
         // If the dataset was not the replicated one, takeOffline has moved it to a backup and the
         // ID is now null. Otherwise it is the replicated dataset, and needs a final snapshot.
@@ -148,9 +152,9 @@ final class LocalDataset {
           nextGenerationName(0, catalogue.newestGeneration().name().number(), held);
       if (disk.takeSnapshot(last, newestSnapshot(held).map(DatasetSnapshot::name).orElse(null))
           == 0) {
-        disk.pruneSnapshots(Set.of(last), catalogue.incrementalBases());
+        disk.pruneSnapshots(Set.of(last), catalogue.baseSnapshotsNeededByReplicas());
       }
-      disk.convertToReplica(catalogue.epoch());
+      disk.convertLiveDatasetToReplica(catalogue.epoch());
     }
   }
 
@@ -162,7 +166,7 @@ final class LocalDataset {
     List<DatasetSnapshot> held = disk.snapshots();
     Optional<DatasetSnapshot> common =
         newestSnapshot(
-            held.stream().filter(each -> isAncestorOfLiveDataset(each, catalogue)).toList());
+            held.stream().filter(each -> isInLiveDatasetHistory(each, catalogue)).toList());
     if (common.isEmpty() || findUncommittedGeneration(catalogue, held).isEmpty()) {
       rollBackToSnapshot(held, common, catalogue);
     }
@@ -172,7 +176,7 @@ final class LocalDataset {
    * Returns whether a local snapshot is part of the history of the leader's dataset. Both ID and
    * name must match, because btrfs snapshots with different contents can share an ID.
    */
-  private static boolean isAncestorOfLiveDataset(
+  private static boolean isInLiveDatasetHistory(
       DatasetSnapshot localSnapshot, DatasetCatalogue catalogue) {
     return catalogue
         .snapshotsInLiveDatasetHistory()
@@ -236,7 +240,7 @@ final class LocalDataset {
         new HashSet<>(generationsBefore(newestComplete, disk.snapshots()));
     catalogue.generations().forEach(named -> obsolete.remove(named.name()));
     if (!obsolete.isEmpty()) {
-      disk.pruneSnapshots(obsolete, catalogue.incrementalBases());
+      disk.pruneSnapshots(obsolete, catalogue.baseSnapshotsNeededByReplicas());
     }
   }
 
@@ -262,9 +266,9 @@ final class LocalDataset {
         .filter(copy -> reachable.test(copy.getKey()))
         .flatMap(copy -> copy.getValue().incrementalBases())
         .forEach(base -> prunable.remove(base.name()));
-    prunable.sort(Comparator.comparing(catalogue.incrementalBases()::contains));
+    prunable.sort(Comparator.comparing(catalogue.baseSnapshotsNeededByReplicas()::contains));
     for (GenerationName oldest : prunable) {
-      disk.pruneSnapshots(Set.of(oldest), catalogue.incrementalBases());
+      disk.pruneSnapshots(Set.of(oldest), catalogue.baseSnapshotsNeededByReplicas());
       if (disk.snapshots().size() < held.size()) {
         break;
       }

@@ -64,7 +64,7 @@ final class RemoteDatasetClient implements AutoCloseable {
    * @param generationToResume a snapshot whose interrupted transfer should be finished, if the
    *     other member still has it
    */
-  Optional<OfferedGeneration> requestOffer(
+  Optional<OfferedGeneration> requestOfferOfNewerSnapshot(
       @Nullable Generation newestLocal, @Nullable Generation generationToResume)
       throws IOException {
     return sendRequestAndReadOffer(
@@ -81,7 +81,7 @@ final class RemoteDatasetClient implements AutoCloseable {
    * one.
    */
   void reportNewestLocalGeneration(Generation newestLocal) throws IOException {
-    var unused = requestOffer(newestLocal, null);
+    var unused = requestOfferOfNewerSnapshot(newestLocal, null);
   }
 
   /**
@@ -91,7 +91,7 @@ final class RemoteDatasetClient implements AutoCloseable {
    * @param epoch the Raft log index at which this member's leadership began
    * @param catalogue this member's copy of the dataset's metadata
    */
-  Optional<OfferedGeneration> requestHandover(long epoch, DatasetCatalogue catalogue)
+  Optional<OfferedGeneration> requestDatasetHandover(long epoch, DatasetCatalogue catalogue)
       throws IOException {
     return sendRequestAndReadOffer(
         encodeRequest(
@@ -119,7 +119,7 @@ final class RemoteDatasetClient implements AutoCloseable {
             generation,
             new SnapshotOffer() {
               @Override
-              public List<DatasetOrSubvolume> datasetsOrSubvolumes() {
+              public List<DatasetOrSubvolume> offeredDatasetsOrSubvolumes() {
                 return parts;
               }
 

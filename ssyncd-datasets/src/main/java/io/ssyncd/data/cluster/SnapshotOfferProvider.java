@@ -42,7 +42,7 @@ final class SnapshotOfferProvider {
     boolean preferredAvailable =
         generationToResume != null
             && generationToResume.isAfter(requesterNewest)
-            && catalogue.incrementalBases().contains(generationToResume.name())
+            && catalogue.baseSnapshotsNeededByReplicas().contains(generationToResume.name())
             && local.disk.snapshots().contains(generationToResume.snapshot());
     Generation complete =
         preferredAvailable
@@ -52,7 +52,7 @@ final class SnapshotOfferProvider {
                 : null;
     Generation newer = complete != null && complete.isAfter(requesterNewest) ? complete : null;
     if (catalogue.liveMember().equals(cluster.self) && catalogue.epoch() == cluster.epoch()) {
-      cluster.commit(
+      cluster.commitCatalogueToRaftLog(
           name,
           catalogue,
           catalogue.withUpdatedReplicaState(
@@ -69,8 +69,8 @@ final class SnapshotOfferProvider {
    * @param catalogue the new leader's copy of the dataset's replicated metadata, needed because
    *     this member may have stopped Raft already
    */
-  Optional<OfferedGeneration> handOverToNewLeader(long epoch, DatasetCatalogue catalogue)
-      throws IOException {
+  Optional<OfferedGeneration> takeOfflineAndOfferFinalSnapshot(
+      long epoch, DatasetCatalogue catalogue) throws IOException {
     leader.awaitApplicationsStopped(() -> epoch < cluster.epoch());
     if (epoch < Math.max(cluster.epoch(), state.releasedToEpoch)) {
       throw new IOException(
@@ -82,7 +82,7 @@ final class SnapshotOfferProvider {
     state.releasedToEpoch = epoch;
     state.liveEpoch = 0;
     local.disk.recoverInterruptedOperations(epoch);
-    return prepareOffer(local.takeOfflineForNewLeader(catalogue));
+    return prepareOffer(local.takeOfflineAndGetFinalSnapshot(catalogue));
   }
 
   private Optional<OfferedGeneration> prepareOffer(@Nullable Generation generation)

@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
  *       incomplete
  *   <li>{@code www.down}: the writable subvolume while it is offline
  *   <li>{@code www.retired-4711}: a formerly writable subvolume that awaits deletion; see {@link
- *       SubvolumeQuarantine}
+ *       DelayedSubvolumeDeleter}
  *   <li>{@code www.lost-7}: data set aside for the operator; its earlier snapshots are {@code
  *       www.lost-7@ssyncd-...}
  * </ul>
@@ -51,10 +51,10 @@ final class BtrfsDriver implements DatasetDriver {
   private static final String PARTIAL_SUFFIX = ".partial";
 
   private final Dataset set;
-  private final FileSystemCommand btrfs;
+  private final ZfsOrBtrfsCommandRunner btrfs;
   private final BtrfsSubvolumes subvolumes;
   private final BtrfsPreservedCopies preservedCopies;
-  private final SubvolumeQuarantine retired;
+  private final DelayedSubvolumeDeleter retired;
   private final Path nfsExports;
   private final String prefix;
   private final Path live;
@@ -79,16 +79,16 @@ final class BtrfsDriver implements DatasetDriver {
   private record TakenSnapshot(
       GenerationName name, GenerationName snapshotWithSameData, long btrfsTransactionId) {}
 
-  BtrfsDriver(Dataset set, FileSystemCommand btrfs) {
-    this(set, btrfs, SubvolumeQuarantine.QUARANTINE, KernelFileUsageScanner.NFS_EXPORTS);
+  BtrfsDriver(Dataset set, ZfsOrBtrfsCommandRunner btrfs) {
+    this(set, btrfs, DelayedSubvolumeDeleter.QUARANTINE, KernelFileWriterScanner.NFS_EXPORTS);
   }
 
-  BtrfsDriver(Dataset set, FileSystemCommand btrfs, Duration quarantine, Path nfsExports) {
+  BtrfsDriver(Dataset set, ZfsOrBtrfsCommandRunner btrfs, Duration quarantine, Path nfsExports) {
     this.set = set;
     this.btrfs = btrfs;
     this.subvolumes = new BtrfsSubvolumes(btrfs);
     this.preservedCopies = new BtrfsPreservedCopies(set, subvolumes);
-    this.retired = new SubvolumeQuarantine(set, subvolumes, preservedCopies, quarantine);
+    this.retired = new DelayedSubvolumeDeleter(set, subvolumes, preservedCopies, quarantine);
     this.nfsExports = nfsExports;
     this.prefix = set.name() + "@";
     this.live = Path.of(set.liveLocation());
@@ -101,11 +101,11 @@ final class BtrfsDriver implements DatasetDriver {
     Path liveParent = Objects.requireNonNull(live.getParent());
     Path copiesOrParent =
         Files.exists(copies) ? copies : Objects.requireNonNull(copies.getParent());
-    String mount = DatasetMountInfo.mountPointContaining(liveParent);
-    if (!mount.equals(DatasetMountInfo.mountPointContaining(copiesOrParent))) {
+    String mount = ProcMountInfoReader.mountPointContaining(liveParent);
+    if (!mount.equals(ProcMountInfoReader.mountPointContaining(copiesOrParent))) {
       throw DatasetException.refused(live + " and " + copies + " must be on the same btrfs mount");
     }
-    if (isSubvolume(live) && !mount.equals(DatasetMountInfo.mountPointContaining(live))) {
+    if (isSubvolume(live) && !mount.equals(ProcMountInfoReader.mountPointContaining(live))) {
       throw DatasetException.refused(
           live
               + " is a mount point, which ssyncd cannot rename. Mount its parent subvolume"
@@ -125,7 +125,7 @@ final class BtrfsDriver implements DatasetDriver {
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
     deleteIncompleteSnapshots();
-    preserveSnapshotsWithInheritedUuid(epoch);
+    preserveSnapshotsWithAmbiguousUuid(epoch);
     retired.deleteOrPreserveQuarantinedSubvolumes(epoch);
   }
 
@@ -135,7 +135,7 @@ final class BtrfsDriver implements DatasetDriver {
    * this UUID cannot be told apart or sent. They are not deleted, because their data may exist only
    * on this member.
    */
-  private void preserveSnapshotsWithInheritedUuid(long epoch) throws IOException {
+  private void preserveSnapshotsWithAmbiguousUuid(long epoch) throws IOException {
     List<GenerationName> inherited =
         snapshots().stream()
             .map(DatasetSnapshot::name)
@@ -156,7 +156,8 @@ final class BtrfsDriver implements DatasetDriver {
       if (name.startsWith(prefix) && name.endsWith(PARTIAL_SUFFIX)) {
         Path partial = copies.resolve(name.substring(0, name.length() - PARTIAL_SUFFIX.length()));
         if (Files.exists(partial)) {
-          subvolumes.delete(partial, SafeToDeleteProof.forIncompleteData(partial.toString()));
+          subvolumes.delete(
+              partial, SafeToDeleteProof.forIncompleteTransferOrSnapshot(partial.toString()));
         }
         Files.delete(copies.resolve(name));
       }
@@ -244,7 +245,7 @@ final class BtrfsDriver implements DatasetDriver {
     }
     List<String> send = buildSendArguments(name, base);
     send.add(1, "--no-data");
-    long bytes = btrfs.runAndParseOutput(send, BtrfsSendStreamParser::changedBytes);
+    long bytes = btrfs.runAndParseOutput(send, BtrfsSendStreamParser::countChangedBytes);
     Subvolume taken = readSubvolumeInfo(snapshotPath(name));
     snapshotInfoCache.put(name, taken);
     lastTaken =
@@ -254,7 +255,7 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public void takeOffline(long epoch) throws IOException {
+  public void makeUnavailableToApplications(long epoch) throws IOException {
     long number = readSubvolumeInfo(writableSubvolumePath()).number();
     if (!Files.exists(offlinePath)) {
       SubvolumeUsageDetector.requireSubvolumeNotInUse(live, number);
@@ -266,7 +267,7 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public void convertToReplica(long epoch) throws IOException {
+  public void convertLiveDatasetToReplica(long epoch) throws IOException {
     retired.startQuarantine(
         offlinePath, lastTaken == null ? 0 : lastTaken.btrfsTransactionId(), nfsExports, epoch);
     lastTaken = null;
@@ -310,7 +311,7 @@ final class BtrfsDriver implements DatasetDriver {
             "", readSubvolumeInfo(snapshotPath(name)).id(), List.copyOf(bases.keySet()), Map.of());
     return new SnapshotOffer() {
       @Override
-      public List<DatasetOrSubvolume> datasetsOrSubvolumes() {
+      public List<DatasetOrSubvolume> offeredDatasetsOrSubvolumes() {
         return List.of(part);
       }
 
@@ -324,7 +325,7 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public void pullSnapshot(GenerationName name, SnapshotOffer from, long epoch) throws IOException {
-    SnapshotOffer.DatasetOrSubvolume part = from.datasetsOrSubvolumes().get(0);
+    SnapshotOffer.DatasetOrSubvolume part = from.offeredDatasetsOrSubvolumes().get(0);
     String base =
         snapshots().stream()
             .map(DatasetSnapshot::id)
@@ -401,14 +402,14 @@ final class BtrfsDriver implements DatasetDriver {
           lastTaken != null
                   && lastTaken.name().equals(name)
                   && !lastTaken.snapshotWithSameData().equals(name)
-              ? SafeToDeleteProof.forDataEqualToSnapshot(
+              ? SafeToDeleteProof.forDataUnchangedSinceSnapshot(
                   name.snapshotName(),
                   !Files.exists(snapshotPath(lastTaken.snapshotWithSameData())))
               : SafeToDeleteProof.forSupersededSnapshot(name, held);
-      if (proof.isValid()) {
+      if (proof.allowsDeletion()) {
         subvolumes.delete(snapshotPath(name), proof);
       } else {
-        preservedCopies.preserve(snapshotPath(name), proof, name.epoch());
+        preservedCopies.moveToPreservedCopyAndLogReason(snapshotPath(name), proof, name.epoch());
       }
     }
   }
@@ -430,8 +431,8 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   private List<String> findUnreplicatedPaths() throws IOException {
-    String directory = DatasetMountInfo.resolveParentLinks(live).toString();
-    List<String> all = new ArrayList<>(DatasetMountInfo.mountPointsWithin(live));
+    String directory = ProcMountInfoReader.resolveSymlinksInParentPath(live).toString();
+    List<String> all = new ArrayList<>(ProcMountInfoReader.mountPointsWithin(live));
     for (String nested : subvolumes.listNested(live)) {
       all.add(directory + "/" + nested);
     }
@@ -444,8 +445,8 @@ final class BtrfsDriver implements DatasetDriver {
     if (!Files.isWritable(liveParent)) {
       return List.of(liveParent + " is missing, read-only or immutable");
     }
-    if (DatasetMountInfo.mountPointsWithin(live)
-        .contains(DatasetMountInfo.resolveParentLinks(live).toString())) {
+    if (ProcMountInfoReader.mountPointsWithin(live)
+        .contains(ProcMountInfoReader.resolveSymlinksInParentPath(live).toString())) {
       return List.of(live + " is a mount point, which ssyncd cannot rename");
     }
     if (Files.exists(live) && !Files.isSymbolicLink(live) && !Files.isWritable(live)) {

@@ -83,7 +83,8 @@ final class BtrfsPreservedCopies {
   }
 
   /** Moves data that is not safe to delete into a preserved copy, and logs the reason. */
-  void preserve(Path path, SafeToDeleteProof failedSafetyCheck, long epoch) throws IOException {
+  void moveToPreservedCopyAndLogReason(Path path, SafeToDeleteProof failedSafetyCheck, long epoch)
+      throws IOException {
     log.warn(
         "{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.",
         failedSafetyCheck);
@@ -119,13 +120,13 @@ final class BtrfsPreservedCopies {
         roots.add(entry);
       }
     }
-    SafeToDeleteProof proof = SafeToDeleteProof.forCopyDroppedByOperator(naming, name);
+    SafeToDeleteProof proof = SafeToDeleteProof.forPreservedCopyDroppedByOperator(naming, name);
     for (Path top : roots) {
-      for (String mount : DatasetMountInfo.mountPointsWithin(top)) {
-        proof = proof.invalidatedBy(List.of("a file system is mounted at " + mount));
+      for (String mount : ProcMountInfoReader.mountPointsWithin(top)) {
+        proof = proof.withReasonsToKeep(List.of("a file system is mounted at " + mount));
       }
     }
-    proof.requireValid();
+    proof.requireDeletionAllowed();
     List<String> all = new ArrayList<>();
     for (Path top : roots) {
       if (!BtrfsSubvolumes.isSubvolume(top)) {

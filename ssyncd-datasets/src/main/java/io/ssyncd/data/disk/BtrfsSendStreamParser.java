@@ -23,7 +23,7 @@ final class BtrfsSendStreamParser {
    * Reads a btrfs send stream that omits file data, and returns the number of changed bytes that it
    * describes, including the omitted data. Returns 0 if nothing changed.
    */
-  static long changedBytes(InputStream from) throws IOException {
+  static long countChangedBytes(InputStream from) throws IOException {
     long bytes = 0;
     read(from, STREAM_HEADER_BYTES);
     for (ByteBuffer head = read(from, COMMAND_HEADER_BYTES);

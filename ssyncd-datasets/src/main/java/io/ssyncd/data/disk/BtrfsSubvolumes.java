@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
 final class BtrfsSubvolumes {
   private static final Long ROOT_INODE = 256L;
 
-  private final FileSystemCommand btrfs;
+  private final ZfsOrBtrfsCommandRunner btrfs;
 
   /**
    * A subvolume as described by {@code btrfs subvolume show}.
@@ -38,7 +38,7 @@ final class BtrfsSubvolumes {
       boolean hasReceivedUuid,
       boolean hasInheritedUuid) {}
 
-  BtrfsSubvolumes(FileSystemCommand btrfs) {
+  BtrfsSubvolumes(ZfsOrBtrfsCommandRunner btrfs) {
     this.btrfs = btrfs;
   }
 

@@ -13,8 +13,8 @@ public final class DatasetDrivers {
   /** Creates the driver for a dataset without accessing the disk. */
   public static DatasetDriver create(Dataset dataset) {
     return switch (dataset.fileSystem()) {
-      case ZFS -> new ZfsDriver(dataset, new FileSystemCommand(List.of("zfs")));
-      case BTRFS -> new BtrfsDriver(dataset, new FileSystemCommand(List.of("btrfs")));
+      case ZFS -> new ZfsDriver(dataset, new ZfsOrBtrfsCommandRunner(List.of("zfs")));
+      case BTRFS -> new BtrfsDriver(dataset, new ZfsOrBtrfsCommandRunner(List.of("btrfs")));
     };
   }
 

@@ -8,7 +8,7 @@ import java.util.stream.Stream;
 
 /**
  * Evidence that data is safe to delete. Every delete, rollback, prune and replace requires a valid
- * proof, which {@link FileSystemCommand#destroy} enforces.
+ * proof, which {@link ZfsOrBtrfsCommandRunner#destroy} enforces.
  *
  * <p>Data is safe to delete only if it exists elsewhere, is a snapshot superseded by a later one,
  * or was named in {@code ssyncdctl data drop}. Each accepted reason has a factory method. If a
@@ -27,9 +27,10 @@ final class SafeToDeleteProof {
    * Allows the deletion of a backup (a preserved copy) that the operator has asked to drop. The
    * returned proof is invalid if {@code name} is not the name of such a backup.
    */
-  static SafeToDeleteProof forCopyDroppedByOperator(PreservedCopyNames copyNames, String name) {
+  static SafeToDeleteProof forPreservedCopyDroppedByOperator(
+      PreservedCopyNames copyNames, String name) {
     return new SafeToDeleteProof(name, List.of())
-        .invalidatedBy(!copyNames.isPreservedCopyName(name), "it is not a preserved copy");
+        .withReasonToKeepIf(!copyNames.isPreservedCopyName(name), "it is not a preserved copy");
   }
 
   /**
@@ -51,10 +52,10 @@ final class SafeToDeleteProof {
             && localSnapshots.stream().filter(each -> each.id().equals(from.get(0).id())).count()
                 > 1;
     return new SafeToDeleteProof(name.snapshotName(), List.of())
-        .invalidatedBy(
+        .withReasonToKeepIf(
             name.epoch() == 0, "it is a snapshot that ssyncd never registered for replication")
-        .invalidatedBy(!hasSuccessor, "no later snapshot of the dataset is on this disk")
-        .invalidatedBy(ambiguous, "another snapshot has the same id");
+        .withReasonToKeepIf(!hasSuccessor, "no later snapshot of the dataset is on this disk")
+        .withReasonToKeepIf(ambiguous, "another snapshot has the same id");
   }
 
   /**
@@ -63,44 +64,44 @@ final class SafeToDeleteProof {
    * @param differsFromSnapshot whether the data differed from that snapshot after the last possible
    *     write; true makes the proof invalid
    */
-  static SafeToDeleteProof forDataEqualToSnapshot(
+  static SafeToDeleteProof forDataUnchangedSinceSnapshot(
       String dataDescription, boolean differsFromSnapshot) {
     return new SafeToDeleteProof(dataDescription, List.of())
-        .invalidatedBy(differsFromSnapshot, "it has changed since its last snapshot");
+        .withReasonToKeepIf(differsFromSnapshot, "it has changed since its last snapshot");
   }
 
   /**
    * Returns a proof that the remains of an incomplete transfer or snapshot may be deleted. No
    * application ever wrote to that data, and its source still has it.
    */
-  static SafeToDeleteProof forIncompleteData(String dataDescription) {
+  static SafeToDeleteProof forIncompleteTransferOrSnapshot(String dataDescription) {
     return new SafeToDeleteProof(dataDescription, List.of());
   }
 
   /** Returns the proof for a ZFS bookmark, which is safe to destroy because it holds no data. */
-  static SafeToDeleteProof forBookmark(String name) {
+  static SafeToDeleteProof forZfsBookmark(String name) {
     return new SafeToDeleteProof(name, List.of())
-        .invalidatedBy(!name.contains("#"), "it is not a ZFS bookmark");
+        .withReasonToKeepIf(!name.contains("#"), "it is not a ZFS bookmark");
   }
 
   /**
    * Returns this proof if the condition is false. Otherwise returns an invalid proof with the given
    * reason to keep the data.
    */
-  SafeToDeleteProof invalidatedBy(boolean condition, String reasonToKeep) {
-    return condition ? invalidatedBy(List.of(reasonToKeep)) : this;
+  SafeToDeleteProof withReasonToKeepIf(boolean condition, String reasonToKeep) {
+    return condition ? withReasonsToKeep(List.of(reasonToKeep)) : this;
   }
 
   /**
    * Returns a proof with additional reasons to keep the data, such as active writers. Any such
    * reason makes the proof invalid.
    */
-  SafeToDeleteProof invalidatedBy(List<String> additionalReasonsToKeep) {
+  SafeToDeleteProof withReasonsToKeep(List<String> additionalReasonsToKeep) {
     return new SafeToDeleteProof(
         subject, Stream.concat(reasonsToKeep.stream(), additionalReasonsToKeep.stream()).toList());
   }
 
-  boolean isValid() {
+  boolean allowsDeletion() {
     return reasonsToKeep.isEmpty();
   }
 
@@ -108,15 +109,15 @@ final class SafeToDeleteProof {
    * Throws with {@link DatasetException.FailureReason#REFUSED} if there is any reason to keep the
    * data.
    */
-  void requireValid() throws DatasetException {
-    if (!isValid()) {
+  void requireDeletionAllowed() throws DatasetException {
+    if (!allowsDeletion()) {
       throw DatasetException.refused(toString());
     }
   }
 
   @Override
   public String toString() {
-    return isValid()
+    return allowsDeletion()
         ? subject + " can be destroyed"
         : subject + " is kept because " + String.join(", and ", reasonsToKeep);
   }

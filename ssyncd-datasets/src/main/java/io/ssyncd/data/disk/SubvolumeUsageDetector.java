@@ -29,7 +29,7 @@ final class SubvolumeUsageDetector {
 
   private final Object device;
   private final long subvolumeId;
-  private final List<KernelFileUsageScanner.KernelFileUsage> loopDevices;
+  private final List<KernelFileWriterScanner.KernelFileWriter> loopDevices;
 
   /**
    * The contents of the mount tables already searched, so that a table shared by all processes of a
@@ -40,7 +40,7 @@ final class SubvolumeUsageDetector {
   private SubvolumeUsageDetector(Path subvolume, long subvolumeId) throws IOException {
     this.device = Files.getAttribute(subvolume, "unix:dev");
     this.subvolumeId = subvolumeId;
-    this.loopDevices = KernelFileUsageScanner.listLoopDevices();
+    this.loopDevices = KernelFileWriterScanner.listLoopDevices();
   }
 
   /**
@@ -69,7 +69,7 @@ final class SubvolumeUsageDetector {
   /** Returns a description of one process, mount or device that uses the subvolume, if any. */
   static Optional<String> describeAnyUseOfSubvolume(Path subvolume, long subvolumeId)
       throws IOException {
-    List<String> mounts = DatasetMountInfo.mountPointsWithin(subvolume);
+    List<String> mounts = ProcMountInfoReader.mountPointsWithin(subvolume);
     if (!mounts.isEmpty()) {
       return Optional.of("the mount at " + mounts.get(0));
     }
@@ -100,7 +100,7 @@ final class SubvolumeUsageDetector {
         mounts
             .lines()
             .filter(line -> line.contains(",subvolid=" + subvolumeId + ","))
-            .anyMatch(line -> isInSubvolume(root + DatasetMountInfo.parseMountPoint(line)));
+            .anyMatch(line -> isInSubvolume(root + ProcMountInfoReader.parseMountPoint(line)));
     if (mounted || files.stream().map(Path::toString).anyMatch(this::isInSubvolume)) {
       String command = handle.info().command().map(name -> " (" + name + ")").orElse("");
       return Optional.of("process " + handle.pid() + command);
@@ -112,9 +112,9 @@ final class SubvolumeUsageDetector {
     // backing path twice: in the inspected process's mount namespace, and in the daemon's. The
     // second lookup is needed because a container's overlay names a directory on the host.
     return Stream.concat(
-            loopDevices.stream(), KernelFileUsageScanner.parseOverlayMounts(mounts).stream())
+            loopDevices.stream(), KernelFileWriterScanner.parseOverlayMounts(mounts).stream())
         .filter(user -> isInSubvolume(root + user.path()) || isInSubvolume(user.path()))
-        .map(KernelFileUsageScanner.KernelFileUsage::name)
+        .map(KernelFileWriterScanner.KernelFileWriter::name)
         .findFirst();
   }
 

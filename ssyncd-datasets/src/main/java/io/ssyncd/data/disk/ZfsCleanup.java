@@ -18,7 +18,7 @@ final class ZfsCleanup {
   private static final Logger log = LoggerFactory.getLogger(ZfsCleanup.class);
 
   private final ZfsPool pool;
-  private final FileSystemCommand zfs;
+  private final ZfsOrBtrfsCommandRunner zfs;
 
   ZfsCleanup(ZfsPool pool) {
     this.pool = pool;
@@ -36,7 +36,10 @@ final class ZfsCleanup {
     if (pool.exists(dataset.name())
         && !pool.getProperty("receive_resume_token", dataset.name()).equals("-")) {
       zfs.destroy(
-          SafeToDeleteProof.forIncompleteData(dataset.name()), "receive", "-A", dataset.name());
+          SafeToDeleteProof.forIncompleteTransferOrSnapshot(dataset.name()),
+          "receive",
+          "-A",
+          dataset.name());
     }
   }
 
@@ -51,21 +54,21 @@ final class ZfsCleanup {
     }
     pool.invalidateCache();
     List<ZfsDatasetInfo> replicaTree = pool.listTree(pool.replica);
-    Set<String> origins = pool.cloneOrigins();
-    SafeToDeleteProof proof = SafeToDeleteProof.forIncompleteData(pool.incoming);
+    Set<String> origins = pool.listSnapshotsWithClones();
+    SafeToDeleteProof proof = SafeToDeleteProof.forIncompleteTransferOrSnapshot(pool.incoming);
     for (ZfsDatasetInfo part : pool.listTree(pool.incoming)) {
       proof =
           proof
-              .invalidatedBy(describeHeldOrClonedSnapshots(part.snapshots(), origins))
-              .invalidatedBy(findReasonsToKeepSnapshots(part.managedSnapshots(), replicaTree));
+              .withReasonsToKeep(describeHeldOrClonedSnapshots(part.snapshots(), origins))
+              .withReasonsToKeep(findReasonsToKeepSnapshots(part.ssyncdSnapshots(), replicaTree));
       proof =
           part.path().isEmpty()
-              ? proof.invalidatedBy(
+              ? proof.withReasonToKeepIf(
                   part.localProperties().contains("mountpoint"),
                   "its ZFS mountpoint property has been set")
-              : proof.invalidatedBy(findUnsnapshottedChanges(part));
+              : proof.withReasonsToKeep(findUnsnapshottedChanges(part));
     }
-    if (proof.isValid()) {
+    if (proof.allowsDeletion()) {
       zfs.destroy(proof, "destroy", "-r", pool.incoming);
     } else {
       log.warn(
@@ -89,11 +92,13 @@ final class ZfsCleanup {
             .filter(each -> each.creationTxg() > targetSnapshot.creationTxg())
             .toList();
     SafeToDeleteProof proof =
-        SafeToDeleteProof.forIncompleteData(dataset)
-            .invalidatedBy(findReasonsToKeepSnapshots(laterSnapshots, pool.listTree(pool.replica)))
-            .invalidatedBy(describeHeldOrClonedSnapshots(laterSnapshots, pool.cloneOrigins()))
-            .invalidatedBy(findUnsnapshottedChanges(part));
-    if (!proof.isValid()) {
+        SafeToDeleteProof.forIncompleteTransferOrSnapshot(dataset)
+            .withReasonsToKeep(
+                findReasonsToKeepSnapshots(laterSnapshots, pool.listTree(pool.replica)))
+            .withReasonsToKeep(
+                describeHeldOrClonedSnapshots(laterSnapshots, pool.listSnapshotsWithClones()))
+            .withReasonsToKeep(findUnsnapshottedChanges(part));
+    if (!proof.allowsDeletion()) {
       log.warn("{}. ssyncd does not roll back this ZFS dataset.", proof);
       return false;
     }
@@ -106,7 +111,7 @@ final class ZfsCleanup {
    * check includes writes in the ZFS intent log and in later snapshots of other tools.
    */
   List<String> findUnsnapshottedChanges(ZfsDatasetInfo dataset) throws IOException {
-    List<SnapshotOrBookmark> managedSnapshots = dataset.managedSnapshots();
+    List<SnapshotOrBookmark> managedSnapshots = dataset.ssyncdSnapshots();
     if (managedSnapshots.isEmpty()) {
       return List.of(dataset.name() + " is not part of any replicated snapshot");
     }
@@ -115,7 +120,7 @@ final class ZfsCleanup {
     }
     SnapshotOrBookmark last = managedSnapshots.get(managedSnapshots.size() - 1);
     try {
-      pool.intentLogs.replayUnlessEncrypted(dataset);
+      pool.intentLogs.replayIntentLogUnlessEncrypted(dataset);
       return hasChangedSince(dataset, last)
           ? List.of(dataset.name() + " has changed since " + last.name())
           : List.of();
@@ -136,14 +141,14 @@ final class ZfsCleanup {
       throws IOException {
     String probe = dataset.name() + "@" + ZfsPool.PROBE_SNAPSHOT;
     if (pool.exists(probe)) {
-      zfs.destroy(SafeToDeleteProof.forIncompleteData(probe), "destroy", probe);
+      zfs.destroy(SafeToDeleteProof.forIncompleteTransferOrSnapshot(probe), "destroy", probe);
     }
     if (pool.isOpenZfs() && pool.bytesWrittenSince(snapshot.name(), dataset.name()) == 0) {
       return false;
     }
     zfs.run("snapshot", probe);
     boolean differs = pool.changedBytesBetween(snapshot.name(), probe) > 0;
-    zfs.destroy(SafeToDeleteProof.forIncompleteData(probe), "destroy", probe);
+    zfs.destroy(SafeToDeleteProof.forIncompleteTransferOrSnapshot(probe), "destroy", probe);
     return differs;
   }
 

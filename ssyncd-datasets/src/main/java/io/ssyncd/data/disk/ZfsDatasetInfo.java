@@ -48,7 +48,7 @@ record ZfsDatasetInfo(
    *
    * @param name the full name, such as {@code tank/www@ssyncd-7-812}
    * @param targetPath the path below the top dataset to which the received dataset must be renamed;
-   *     null if not recorded; see {@link ZfsReplicaRestructurer}
+   *     null if not recorded; see {@link ZfsReplicaRenameAndRollback}
    * @param held whether the snapshot has a {@code zfs hold}
    */
   record SnapshotOrBookmark(
@@ -76,7 +76,7 @@ record ZfsDatasetInfo(
     return snapshots.stream().filter(each -> each.name().equals(wanted)).findAny();
   }
 
-  List<SnapshotOrBookmark> managedSnapshots() {
+  List<SnapshotOrBookmark> ssyncdSnapshots() {
     return snapshots.stream().filter(each -> each.generation().isPresent()).toList();
   }
 

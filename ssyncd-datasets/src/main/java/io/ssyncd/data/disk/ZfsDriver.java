@@ -30,8 +30,8 @@ final class ZfsDriver implements DatasetDriver {
 
   private final Dataset set;
   private final ZfsPool pool;
-  private final FileSystemCommand zfs;
-  private final ZfsReplicaRestructurer layout;
+  private final ZfsOrBtrfsCommandRunner zfs;
+  private final ZfsReplicaRenameAndRollback layout;
 
   /**
    * The latest snapshot that this driver took, if its data equals that of the previous snapshot;
@@ -39,25 +39,25 @@ final class ZfsDriver implements DatasetDriver {
    */
   private ZfsSnapshotPruner.@Nullable UnchangedSnapshot duplicate;
 
-  ZfsDriver(Dataset set, FileSystemCommand zfs) {
+  ZfsDriver(Dataset set, ZfsOrBtrfsCommandRunner zfs) {
     this(set, zfs, ZfsMountTable.CURRENT_PROCESS);
   }
 
-  ZfsDriver(Dataset set, FileSystemCommand zfs, ZfsMountTable mounts) {
+  ZfsDriver(Dataset set, ZfsOrBtrfsCommandRunner zfs, ZfsMountTable mounts) {
     this.set = set;
     this.pool = new ZfsPool(set, zfs, mounts);
     this.zfs = zfs;
-    this.layout = new ZfsReplicaRestructurer(pool);
+    this.layout = new ZfsReplicaRenameAndRollback(pool);
   }
 
   @Override
   public void beginReplicationCycle() {
-    zfs.outputCache.enableAndClear();
+    zfs.outputCache.enableCachingAndInvalidate();
   }
 
   @Override
   public void checkHostRequirements() throws IOException {
-    if (DatasetMountInfo.areMountsHiddenFromHost()) {
+    if (ProcMountInfoReader.areMountsHiddenFromHost()) {
       throw DatasetException.refused(
           "the daemon runs in a private mount namespace, so other programs would not see its"
               + " mounts. Install the systemd drop-in data-zfs.conf, and remove ReadWritePaths from"
@@ -93,7 +93,7 @@ final class ZfsDriver implements DatasetDriver {
       zfs.run("create", "-o", "readonly=on", "-o", "mountpoint=none", pool.copies);
     }
     pool.intentLogs.unmountLeftoverTemporaryMounts();
-    layout.completePendingChanges(epoch);
+    layout.finishPendingRollbackOrReceive(epoch);
   }
 
   @Override
@@ -103,10 +103,10 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public List<DatasetSnapshot> snapshots() throws IOException {
-    List<ZfsDatasetInfo> tree = pool.listReplicaTreeOrElseLiveTree();
+    List<ZfsDatasetInfo> tree = pool.listReplicaDatasetsOrElseLiveDatasets();
     List<DatasetSnapshot> all = new ArrayList<>();
     for (SnapshotOrBookmark top :
-        tree.isEmpty() ? List.<SnapshotOrBookmark>of() : tree.get(0).managedSnapshots()) {
+        tree.isEmpty() ? List.<SnapshotOrBookmark>of() : tree.get(0).ssyncdSnapshots()) {
       GenerationName name = top.generation().orElseThrow();
       String parts =
           tree.stream()
@@ -173,7 +173,7 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public void takeOffline(long epoch) throws IOException {
+  public void makeUnavailableToApplications(long epoch) throws IOException {
     List<ZfsDatasetInfo> parts = pool.listTree(pool.live);
     disableAutomaticMount(parts);
     Optional<String> overlay = pool.mounts.findOverlayMountWritingToDataset(pool.live);
@@ -190,7 +190,7 @@ final class ZfsDriver implements DatasetDriver {
           // Replay the ZFS intent log of each dataset, so that the last snapshot before the
           // handover contains every write that fsync acknowledged.
           parts) {
-        pool.intentLogs.replay(part);
+        pool.intentLogs.replayIntentLog(part);
       }
     }
     Deque<ZfsDatasetInfo> unmounted = new ArrayDeque<>();
@@ -218,7 +218,7 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public void convertToReplica(long epoch) throws IOException {
+  public void convertLiveDatasetToReplica(long epoch) throws IOException {
     zfs.run("rename", pool.live, pool.replica);
   }
 
@@ -248,7 +248,7 @@ final class ZfsDriver implements DatasetDriver {
     }
     // Move local files away from the mount points now. If that fails, the failover is aborted
     // before it is committed to the Raft log.
-    new ZfsMountPointInspector(set, pool).preserveStrayFiles(epoch);
+    new ZfsMountPointInspector(set, pool).preserveFilesThatMountingWouldHide(epoch);
     String guid = pool.guid(pool.replica);
     if (guid == null) {
       throw new IOException("the replica " + pool.replica + " no longer exists");
@@ -259,11 +259,11 @@ final class ZfsDriver implements DatasetDriver {
   @Override
   public void makeAvailableToApplications(long epoch) throws IOException {
     if (pool.exists(pool.replica)) {
-      preserveUnrelatedLiveDataset(epoch);
-      new ZfsMountPointInspector(set, pool).preserveStrayFiles(epoch);
+      preserveDatasetOccupyingLiveName(epoch);
+      new ZfsMountPointInspector(set, pool).preserveFilesThatMountingWouldHide(epoch);
       zfs.run("rename", pool.replica, pool.live);
     } else if (!listUnmountedLiveDatasets().isEmpty()) {
-      new ZfsMountPointInspector(set, pool).preserveStrayFiles(epoch);
+      new ZfsMountPointInspector(set, pool).preserveFilesThatMountingWouldHide(epoch);
     }
     for (ZfsDatasetInfo part : listUnmountedLiveDatasets()) {
       zfs.run("mount", part.name());
@@ -273,9 +273,9 @@ final class ZfsDriver implements DatasetDriver {
     }
   }
 
-  private void preserveUnrelatedLiveDataset(long epoch) throws IOException {
+  private void preserveDatasetOccupyingLiveName(long epoch) throws IOException {
     if (pool.exists(pool.live)) {
-      takeOffline(epoch);
+      makeUnavailableToApplications(epoch);
     }
   }
 
@@ -288,12 +288,12 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public SnapshotOffer offerSnapshotForTransfer(GenerationName name) throws IOException {
-    return new ZfsOffer(pool, name, pool.listReplicaTreeOrElseLiveTree());
+    return new ZfsSnapshotOffer(pool, name, pool.listReplicaDatasetsOrElseLiveDatasets());
   }
 
   @Override
   public void pullSnapshot(GenerationName name, SnapshotOffer from, long epoch) throws IOException {
-    new ZfsReplicaUpdater(pool, name, from, epoch).run();
+    new ZfsReplicaUpdater(pool, name, from, epoch).pullSnapshotWithRetries();
   }
 
   @Override
@@ -316,7 +316,7 @@ final class ZfsDriver implements DatasetDriver {
         points.unreplicatedMounts(),
         pool.isOpenZfs(),
         points.mountPointsWithStrayFiles(),
-        points.findMountObstacles());
+        points.findReasonsDatasetCannotBeMounted());
   }
 
   @Override

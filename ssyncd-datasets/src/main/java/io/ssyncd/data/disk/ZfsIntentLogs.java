@@ -24,8 +24,8 @@ final class ZfsIntentLogs {
   private static final Pattern MOUNT_POINT = Pattern.compile(".*/" + PREFIX + "[^/]+/mnt");
 
   private final ZfsPool pool;
-  private final FileSystemCommand mount = new FileSystemCommand(List.of("mount"));
-  private final FileSystemCommand umount = new FileSystemCommand(List.of("umount"));
+  private final ZfsOrBtrfsCommandRunner mount = new ZfsOrBtrfsCommandRunner(List.of("mount"));
+  private final ZfsOrBtrfsCommandRunner umount = new ZfsOrBtrfsCommandRunner(List.of("umount"));
 
   /**
    * The GUIDs of the datasets whose intent logs were replayed. The set need not be persisted,
@@ -40,7 +40,7 @@ final class ZfsIntentLogs {
   /** Replays a dataset's intent log unless this process has already done so. */
   void replayIfNotYetReplayed(ZfsDatasetInfo dataset) throws IOException {
     if (!replayed.contains(dataset.guid())) {
-      replayUnlessEncrypted(dataset);
+      replayIntentLogUnlessEncrypted(dataset);
     }
   }
 
@@ -52,9 +52,9 @@ final class ZfsIntentLogs {
    * computes user accounting. An encrypted replica normally has nothing to replay anyway. It has an
    * intent log only if an operator mounted it or ssyncd 1.0.0 took it offline.
    */
-  void replayUnlessEncrypted(ZfsDatasetInfo dataset) throws IOException {
+  void replayIntentLogUnlessEncrypted(ZfsDatasetInfo dataset) throws IOException {
     if (!dataset.isEncrypted()) {
-      replay(dataset);
+      replayIntentLog(dataset);
     }
   }
 
@@ -62,7 +62,7 @@ final class ZfsIntentLogs {
    * Replays an unmounted dataset's intent log by briefly mounting it read-only in a directory that
    * only root can read.
    */
-  void replay(ZfsDatasetInfo dataset) throws IOException {
+  void replayIntentLog(ZfsDatasetInfo dataset) throws IOException {
     if (!pool.isOpenZfs()
         || dataset.isMounted()
         || !dataset.propertyValue("type").equals("filesystem")) {
@@ -97,7 +97,7 @@ final class ZfsIntentLogs {
   void unmountLeftoverTemporaryMounts() throws IOException {
     for (Mount each : pool.mounts.read()) {
       if (MOUNT_POINT.matcher(each.mountPoint()).matches()
-          && pool.isManagedDataset(each.source())) {
+          && pool.belongsToLiveOrReplicaOrPreservedCopy(each.source())) {
         unmount(Path.of(each.mountPoint()));
       }
     }

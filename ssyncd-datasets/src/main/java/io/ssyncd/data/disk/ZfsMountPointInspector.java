@@ -36,7 +36,7 @@ final class ZfsMountPointInspector {
   ZfsMountPointInspector(Dataset set, ZfsPool pool) throws IOException {
     this.set = set;
     this.pool = pool;
-    this.tree = pool.listReplicaTreeOrElseLiveTree();
+    this.tree = pool.listReplicaDatasetsOrElseLiveDatasets();
     this.mounts = pool.mounts.read();
     String liveParent = ZfsPool.parentDatasetName(pool.live);
     if (tree.isEmpty() || !pool.exists(liveParent)) {
@@ -61,8 +61,9 @@ final class ZfsMountPointInspector {
   /** Returns the mount points that contain local files which mounting the dataset would hide. */
   List<String> mountPointsWithStrayFiles() throws IOException {
     List<String> strays = new ArrayList<>();
-    for (MountPoint point : findUnmountedTopLevelMountPoints()) {
-      if (hasFiles(point, point.path(), toPathAccessibleToThisProcess(point.path()))) {
+    for (MountPoint point : findOutermostUnmountedMountPoints()) {
+      if (containsFilesNotExcludedByConfig(
+          point, point.path(), toPathAccessibleToThisProcess(point.path()))) {
         strays.add(point.path().toString());
       }
     }
@@ -73,7 +74,7 @@ final class ZfsMountPointInspector {
    * Returns the problems that would prevent mounting the dataset on this host, or an empty list if
    * there are none.
    */
-  List<String> findMountObstacles() throws IOException {
+  List<String> findReasonsDatasetCannotBeMounted() throws IOException {
     List<String> obstacles = new ArrayList<>();
     String liveParent = ZfsPool.parentDatasetName(pool.live);
     if (!pool.exists(liveParent)) {
@@ -91,7 +92,7 @@ final class ZfsMountPointInspector {
         .findFirst()
         .ifPresent(
             part -> obstacles.add("the encryption key of " + part.name() + " is not loaded"));
-    for (MountPoint point : findUnmountedTopLevelMountPoints()) {
+    for (MountPoint point : findOutermostUnmountedMountPoints()) {
       if (!Files.exists(toPathAccessibleToThisProcess(point.path()), NOFOLLOW_LINKS)) {
         Path existing = point.path();
         while (!Files.exists(toPathAccessibleToThisProcess(existing), NOFOLLOW_LINKS)
@@ -113,7 +114,7 @@ final class ZfsMountPointInspector {
    * Moves any local files that mounting the dataset would hide to a backup (a preserved copy).
    * Throws with {@link DatasetException.FailureReason#REFUSED} if some cannot be moved.
    */
-  void preserveStrayFiles(long epoch) throws IOException {
+  void preserveFilesThatMountingWouldHide(long epoch) throws IOException {
     List<String> strays = mountPointsWithStrayFiles();
     List<String> immovable = findReasonsStrayFilesCannotBeMoved(strays);
     if (!immovable.isEmpty()) {
@@ -149,7 +150,7 @@ final class ZfsMountPointInspector {
    * neither the writable dataset nor its replica is mounted there. A mount point is top-level if it
    * is not below another mount point of the dataset.
    */
-  private List<MountPoint> findUnmountedTopLevelMountPoints() {
+  private List<MountPoint> findOutermostUnmountedMountPoints() {
     List<Path> mounted =
         mounts.stream()
             .filter(mount -> mount.belongsTo(pool.live) || mount.belongsTo(pool.replica))
@@ -188,15 +189,16 @@ final class ZfsMountPointInspector {
    * Returns whether a directory tree contains any file. Empty directories do not count, because
    * packages and earlier mounts leave them behind.
    */
-  private boolean hasFiles(MountPoint point, Path pathInZfsNamespace, Path locallyAccessiblePath)
-      throws IOException {
+  private boolean containsFilesNotExcludedByConfig(
+      MountPoint point, Path pathInZfsNamespace, Path locallyAccessiblePath) throws IOException {
     if (!Files.isDirectory(locallyAccessiblePath, NOFOLLOW_LINKS)) {
       return Files.exists(locallyAccessiblePath, NOFOLLOW_LINKS);
     }
     try (DirectoryStream<Path> entries = Files.newDirectoryStream(locallyAccessiblePath)) {
       for (Path entry : entries) {
         Path below = pathInZfsNamespace.resolve(entry.getFileName());
-        if (!isConfiguredAsUnreplicated(point, below) && hasFiles(point, below, entry)) {
+        if (!isConfiguredAsUnreplicated(point, below)
+            && containsFilesNotExcludedByConfig(point, below, entry)) {
           return true;
         }
       }

@@ -45,9 +45,9 @@ record ZfsMountTable(Path procDirectory) {
    */
   Optional<String> findOverlayMountWritingToDataset(String dataset) throws IOException {
     List<Mount> own = read().stream().filter(mount -> mount.belongsTo(dataset)).toList();
-    for (KernelFileUsageScanner.KernelFileUsage overlay :
-        KernelFileUsageScanner.parseOverlayMounts(readMountInfo())) {
-      String upper = DatasetMountInfo.resolveAllLinks(overlay.path()) + "/";
+    for (KernelFileWriterScanner.KernelFileWriter overlay :
+        KernelFileWriterScanner.parseOverlayMounts(readMountInfo())) {
+      String upper = ProcMountInfoReader.resolveAllLinks(overlay.path()) + "/";
       if (own.stream().anyMatch(mount -> upper.startsWith(mount.mountPoint() + "/"))) {
         return Optional.of(overlay.name());
       }
@@ -74,7 +74,7 @@ record ZfsMountTable(Path procDirectory) {
     return new Mount(
         fields[0],
         fields[1],
-        DatasetMountInfo.parseMountPoint(line),
-        DatasetMountInfo.unescape(source));
+        ProcMountInfoReader.parseMountPoint(line),
+        ProcMountInfoReader.unescape(source));
   }
 }

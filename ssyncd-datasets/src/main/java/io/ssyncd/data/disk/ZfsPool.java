@@ -66,7 +66,7 @@ final class ZfsPool {
 
   private static final Logger log = LoggerFactory.getLogger(ZfsPool.class);
 
-  final FileSystemCommand zfs;
+  final ZfsOrBtrfsCommandRunner zfs;
   final String live;
   final String copies;
   final String replica;
@@ -76,7 +76,7 @@ final class ZfsPool {
   final ZfsIntentLogs intentLogs;
   private volatile @Nullable Boolean openZfs;
 
-  ZfsPool(Dataset set, FileSystemCommand zfs, ZfsMountTable mounts) {
+  ZfsPool(Dataset set, ZfsOrBtrfsCommandRunner zfs, ZfsMountTable mounts) {
     this.mounts = mounts;
     this.zfs = zfs;
     this.live = set.liveLocation();
@@ -95,7 +95,7 @@ final class ZfsPool {
    * Returns whether a ZFS dataset belongs to the live dataset, its replica or one of its preserved
    * copies.
    */
-  boolean isManagedDataset(String dataset) {
+  boolean belongsToLiveOrReplicaOrPreservedCopy(String dataset) {
     return (dataset + "/").startsWith(live + "/")
         || (dataset + "/").startsWith(replica + "/")
         || dataset.startsWith(replica + ".");
@@ -176,7 +176,7 @@ final class ZfsPool {
    */
   List<String> usedPreservedCopyNames() throws IOException {
     Stream<String> snapshots =
-        listReplicaTreeOrElseLiveTree().stream()
+        listReplicaDatasetsOrElseLiveDatasets().stream()
             .flatMap(part -> part.snapshots().stream())
             .map(each -> each.name().substring(each.name().indexOf('@') + 1))
             .filter(copyNames::isPreservedCopyName);
@@ -186,13 +186,13 @@ final class ZfsPool {
   }
 
   /** Returns the dataset tree of the replica, or of the live dataset if there is no replica. */
-  List<ZfsDatasetInfo> listReplicaTreeOrElseLiveTree() throws IOException {
+  List<ZfsDatasetInfo> listReplicaDatasetsOrElseLiveDatasets() throws IOException {
     List<ZfsDatasetInfo> parts = listTree(replica);
     return parts.isEmpty() ? listTree(live) : parts;
   }
 
   /** Returns the snapshots in the pool that have clones. */
-  Set<String> cloneOrigins() throws IOException {
+  Set<String> listSnapshotsWithClones() throws IOException {
     return new HashSet<>(
         runQueryUsingCache("list", "-Hr", "-t", "filesystem", "-o", "origin", poolName()));
   }

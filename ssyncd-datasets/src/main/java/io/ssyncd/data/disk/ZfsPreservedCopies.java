@@ -36,7 +36,7 @@ final class ZfsPreservedCopies {
   private static final Logger log = LoggerFactory.getLogger(ZfsPreservedCopies.class);
 
   private final ZfsPool pool;
-  private final FileSystemCommand zfs;
+  private final ZfsOrBtrfsCommandRunner zfs;
 
   ZfsPreservedCopies(ZfsPool pool) {
     this.pool = pool;
@@ -53,7 +53,7 @@ final class ZfsPreservedCopies {
     for (String name : pool.usedPreservedCopyNames()) {
       if (pool.copyNames.isPreservedCopyName(name)
           && !(pool.copyNames.isCopyNameForRemovedChildDataset(name)
-              && ZfsSnapshotPruner.hasOnlyManagedSnapshots(
+              && ZfsSnapshotPruner.allHaveSsyncdSnapshotsAndNoOthers(
                   pool.listTree(pool.copies + "/" + name)))) {
         names.add(name);
       }
@@ -130,8 +130,9 @@ final class ZfsPreservedCopies {
   /** Destroys a preserved copy, and returns the names of its datasets, snapshots and directory. */
   List<String> destroyPreservedCopy(String name, boolean dryRun) throws IOException {
     pool.invalidateCache();
-    SafeToDeleteProof proof = SafeToDeleteProof.forCopyDroppedByOperator(pool.copyNames, name);
-    proof.requireValid();
+    SafeToDeleteProof proof =
+        SafeToDeleteProof.forPreservedCopyDroppedByOperator(pool.copyNames, name);
+    proof.requireDeletionAllowed();
     String top = pool.copies + "/" + name;
     List<String> all = new ArrayList<>();
     for (ZfsDatasetInfo part : pool.listTree(top)) {
@@ -140,7 +141,7 @@ final class ZfsPreservedCopies {
     }
     boolean isDataset = !all.isEmpty();
     List<String> snapshots =
-        pool.listReplicaTreeOrElseLiveTree().stream()
+        pool.listReplicaDatasetsOrElseLiveDatasets().stream()
             .flatMap(part -> part.snapshots().stream())
             .map(SnapshotOrBookmark::name)
             .filter(each -> each.endsWith("@" + name))
@@ -152,11 +153,11 @@ final class ZfsPreservedCopies {
       all.add(files.get());
       for (Mount mount : pool.mounts.read()) {
         proof =
-            proof.invalidatedBy(
+            proof.withReasonToKeepIf(
                 Path.of(mount.mountPoint()).startsWith(files.get()),
                 "a file system is mounted at " + mount.mountPoint());
       }
-      proof.requireValid();
+      proof.requireDeletionAllowed();
     }
     if (dryRun) {
       return all;

@@ -52,8 +52,8 @@ final class ZfsReplicaUpdater {
   private static final int MAX_REPLACED_COPIES = 2;
 
   private final ZfsPool pool;
-  private final FileSystemCommand zfs;
-  private final ZfsReplicaRestructurer layout;
+  private final ZfsOrBtrfsCommandRunner zfs;
+  private final ZfsReplicaRenameAndRollback layout;
   private final ZfsCleanup deletion;
   private final GenerationName name;
   private final SnapshotOffer from;
@@ -83,20 +83,20 @@ final class ZfsReplicaUpdater {
   ZfsReplicaUpdater(ZfsPool pool, GenerationName name, SnapshotOffer from, long epoch) {
     this.pool = pool;
     this.zfs = pool.zfs;
-    this.layout = new ZfsReplicaRestructurer(pool);
+    this.layout = new ZfsReplicaRenameAndRollback(pool);
     this.deletion = new ZfsCleanup(pool);
     this.name = name;
     this.from = from;
-    this.offered = from.datasetsOrSubvolumes();
+    this.offered = from.offeredDatasetsOrSubvolumes();
     this.epoch = epoch;
   }
 
-  void run() throws IOException {
+  void pullSnapshotWithRetries() throws IOException {
     for (int attempt = 1; ; attempt++) {
       try {
-        attemptPull();
+        pullSnapshotOnce();
         return;
-      } catch (ZfsStreamReceiver.ConcurrentSnapshotException e) {
+      } catch (ZfsStreamReceiver.SnapshotDuringReceiveException e) {
         if (attempt == MAX_ATTEMPTS) {
           throw e;
         }
@@ -105,7 +105,7 @@ final class ZfsReplicaUpdater {
     }
   }
 
-  private void attemptPull() throws IOException {
+  private void pullSnapshotOnce() throws IOException {
     pool.invalidateCache();
     validateOffer();
     try {
@@ -141,7 +141,7 @@ final class ZfsReplicaUpdater {
     // Finish any interrupted renames first. A rename can temporarily move existing child datasets
     // of the replica into the staging dataset, the parent of newly received datasets. Those
     // children must not be destroyed together with the staging dataset.
-    new ZfsReplicaRestructurer(pool).completePendingChanges(epoch);
+    new ZfsReplicaRenameAndRollback(pool).finishPendingRollbackOrReceive(epoch);
     ZfsCleanup deletion = new ZfsCleanup(pool);
     for (ZfsDatasetInfo part : listDatasetsWithInterruptedReceive(pool)) {
       deletion.discardPartiallyReceivedStream(part);
@@ -155,7 +155,7 @@ final class ZfsReplicaUpdater {
       throw DatasetException.refused(
           "the dataset uses ZFS on this member, but not on the sending member");
     }
-    if (offered.stream().anyMatch(part -> part.properties().containsKey(ZfsOffer.ENCRYPTED))
+    if (offered.stream().anyMatch(part -> part.properties().containsKey(ZfsSnapshotOffer.ENCRYPTED))
         && pool.getProperty("encryption", pool.copies).equals("off")) {
       throw DatasetException.refused("the dataset is encrypted, but " + pool.copies + " is not");
     }
@@ -202,7 +202,7 @@ final class ZfsReplicaUpdater {
     Map<String, ZfsDatasetInfo> byGuid = new HashMap<>();
     Stream.concat(replicaTree.stream(), incoming.stream())
         .filter(part -> !needsFullCopy.contains(part.name()))
-        .forEach(part -> part.managedSnapshots().forEach(each -> byGuid.put(each.guid(), part)));
+        .forEach(part -> part.ssyncdSnapshots().forEach(each -> byGuid.put(each.guid(), part)));
     List<Transfer> transfers = new ArrayList<>();
     for (SnapshotOffer.DatasetOrSubvolume part : offered) {
       transfers.add(planTransfer(part, byGuid));
@@ -210,7 +210,7 @@ final class ZfsReplicaUpdater {
     if (!replicaTree.isEmpty()
         && transfers.get(0).existingReceivingDataset() == null
         && offered.get(0).incrementalBaseIds().isEmpty()) {
-      failIfTooManyFormerReplicasAreKept();
+      failIfTooManyPreservedReplicas();
     }
     boolean inPlace =
         incoming.isEmpty()
@@ -236,7 +236,7 @@ final class ZfsReplicaUpdater {
     }
     if (!inPlace) {
       copyHostSpecificProperties(
-          replicaTree.isEmpty() ? layout.listDatasetsOfNewestFormerReplica() : replicaTree,
+          replicaTree.isEmpty() ? layout.listDatasetsOfLastPreservedReplica() : replicaTree,
           targetPaths);
       layout.renameReceivedDatasetsToFinalPaths(name, targetPaths, epoch);
     }
@@ -246,7 +246,7 @@ final class ZfsReplicaUpdater {
    * Throws if the limit on backups of old replicas is reached. Each fallback to a full transfer
    * adds one backup, so a recurring failure could otherwise fill the pool.
    */
-  private void failIfTooManyFormerReplicasAreKept() throws IOException {
+  private void failIfTooManyPreservedReplicas() throws IOException {
     List<String> replaced = layout.listPreservedFormerReplicas();
     if (replaced.size() >= MAX_REPLACED_COPIES) {
       throw DatasetException.refused(
@@ -271,7 +271,8 @@ final class ZfsReplicaUpdater {
         if (!targetPaths.containsKey(part.name())
             && targetPath.getKey().startsWith(pool.incoming + "/")
             && targetPath.getValue().equals(part.path())) {
-          new ZfsHostPropertyCopier(zfs).transferProperties(part.name(), targetPath.getKey());
+          new ZfsHostSpecificPropertyCopier(zfs)
+              .copyPropertiesAndMoveReservations(part.name(), targetPath.getKey());
         }
       }
     }
@@ -320,7 +321,7 @@ final class ZfsReplicaUpdater {
 
   private static Optional<SnapshotOrBookmark> newestCommonSnapshot(
       ZfsDatasetInfo localDataset, SnapshotOffer.DatasetOrSubvolume offeredDataset) {
-    return localDataset.managedSnapshots().stream()
+    return localDataset.ssyncdSnapshots().stream()
         .filter(each -> offeredDataset.canUpdateIncrementallyFrom(each.guid()))
         .reduce((older, newer) -> newer);
   }

@@ -45,10 +45,10 @@ final class ZfsSnapshotPruner {
       ZfsPool pool, List<DatasetSnapshot> localSnapshots, @Nullable UnchangedSnapshot duplicate)
       throws IOException {
     this.pool = pool;
-    this.tree = pool.listReplicaTreeOrElseLiveTree();
+    this.tree = pool.listReplicaDatasetsOrElseLiveDatasets();
     this.localSnapshots = localSnapshots;
     this.duplicate = duplicate;
-    this.origins = pool.cloneOrigins();
+    this.origins = pool.listSnapshotsWithClones();
   }
 
   /**
@@ -60,17 +60,17 @@ final class ZfsSnapshotPruner {
     if (tree.isEmpty()) {
       return;
     }
-    Set<GenerationName> retained = collectGenerationNames(tree.subList(0, 1));
+    Set<GenerationName> retained = generationNamesOfAllSnapshots(tree.subList(0, 1));
     retained.removeAll(obsolete);
     long newest = retained.stream().mapToLong(GenerationName::number).max().orElse(0);
-    List<GenerationName> oldestFirst = new ArrayList<>(collectGenerationNames(tree));
+    List<GenerationName> oldestFirst = new ArrayList<>(generationNamesOfAllSnapshots(tree));
     oldestFirst.sort(Comparator.comparingLong(GenerationName::number));
     for (GenerationName name : oldestFirst) {
       // Also prune old snapshots that exist on child datasets but not on the top-level dataset. An
       // interrupted transfer left them behind, and a later transfer has superseded them.
       if (obsolete.contains(name) || (!retained.contains(name) && name.number() < newest)) {
         SafeToDeleteProof proof = proveSnapshotIsSafeToDelete(name);
-        if (proof.isValid()) {
+        if (proof.allowsDeletion()) {
           destroy(name, proof, incrementalBasesToBookmark.contains(name) && pool.isOpenZfs());
         } else {
           new ZfsPreservedCopies(pool).preserveSnapshots(tree, name, proof);
@@ -84,7 +84,7 @@ final class ZfsSnapshotPruner {
           .filter(name -> !incrementalBasesToBookmark.contains(name))
           .isPresent()) {
         pool.zfs.destroy(
-            SafeToDeleteProof.forBookmark(bookmark.name()), "destroy", bookmark.name());
+            SafeToDeleteProof.forZfsBookmark(bookmark.name()), "destroy", bookmark.name());
       }
     }
     for (String name :
@@ -93,8 +93,8 @@ final class ZfsSnapshotPruner {
             .toList()) {
       pool.invalidateCache();
       List<ZfsDatasetInfo> deleted = pool.listTree(pool.copies + "/" + name);
-      if (hasOnlyManagedSnapshots(deleted)
-          && Collections.disjoint(collectGenerationNames(deleted), retained)
+      if (allHaveSsyncdSnapshotsAndNoOthers(deleted)
+          && Collections.disjoint(generationNamesOfAllSnapshots(deleted), retained)
           && deleted.stream()
               .flatMap(part -> part.snapshots().stream())
               .noneMatch(each -> origins.contains(each.name()))) {
@@ -106,21 +106,21 @@ final class ZfsSnapshotPruner {
   private SafeToDeleteProof proveSnapshotIsSafeToDelete(GenerationName name) {
     if (duplicate != null && duplicate.name().equals(name)) {
       GenerationName base = duplicate.identicalPreviousSnapshot();
-      return SafeToDeleteProof.forDataEqualToSnapshot(
+      return SafeToDeleteProof.forDataUnchangedSinceSnapshot(
           name.snapshotName(),
           tree.stream()
               .anyMatch(part -> part.snapshot(name).isPresent() && part.snapshot(base).isEmpty()));
     }
     return tree.get(0).snapshot(name).isPresent()
         ? SafeToDeleteProof.forSupersededSnapshot(name, localSnapshots)
-        : proveChildOnlySnapshotIsSafeToDelete(name);
+        : proveChildDatasetSnapshotIsSafeToDelete(name);
   }
 
   /**
    * Checks whether a snapshot that exists only on child datasets, and not on the top-level dataset,
    * is safe to delete. It is safe only if a later snapshot on this disk supersedes it.
    */
-  private SafeToDeleteProof proveChildOnlySnapshotIsSafeToDelete(GenerationName name) {
+  private SafeToDeleteProof proveChildDatasetSnapshotIsSafeToDelete(GenerationName name) {
     List<DatasetSnapshot> line = new ArrayList<>(List.of(new DatasetSnapshot(name, "", 0)));
     line.addAll(localSnapshots);
     return SafeToDeleteProof.forSupersededSnapshot(name, line);
@@ -135,19 +135,19 @@ final class ZfsSnapshotPruner {
     String top = childAndDescendants.get(0).name();
     GenerationName last =
         Collections.max(
-            collectGenerationNames(childAndDescendants),
+            generationNamesOfAllSnapshots(childAndDescendants),
             Comparator.comparingLong(GenerationName::number));
     SafeToDeleteProof proof =
-        proveChildOnlySnapshotIsSafeToDelete(last)
-            .invalidatedBy(
-                collectGenerationNames(childAndDescendants).stream()
+        proveChildDatasetSnapshotIsSafeToDelete(last)
+            .withReasonToKeepIf(
+                generationNamesOfAllSnapshots(childAndDescendants).stream()
                     .anyMatch(each -> each.epoch() == 0),
                 "it has a snapshot that ssyncd never registered for replication");
     for (ZfsDatasetInfo part : childAndDescendants) {
-      proof = proof.invalidatedBy(new ZfsCleanup(pool).findUnsnapshottedChanges(part));
+      proof = proof.withReasonsToKeep(new ZfsCleanup(pool).findUnsnapshottedChanges(part));
     }
-    if (proof.isValid()) {
-      destroyUnlessHeld(top, proof);
+    if (proof.allowsDeletion()) {
+      destroyUnlessBusy(top, proof);
     } else {
       log.warn("{} becomes a preserved copy: {}.", top, proof);
       pool.renameToPreservedCopy(top, last.epoch());
@@ -157,12 +157,12 @@ final class ZfsSnapshotPruner {
   /**
    * Returns whether every dataset has at least one ssyncd snapshot and no snapshots of other tools.
    */
-  static boolean hasOnlyManagedSnapshots(List<ZfsDatasetInfo> datasets) {
+  static boolean allHaveSsyncdSnapshotsAndNoOthers(List<ZfsDatasetInfo> datasets) {
     return datasets.stream()
         .allMatch(
             part ->
-                !part.managedSnapshots().isEmpty()
-                    && part.managedSnapshots().equals(part.snapshots()));
+                !part.ssyncdSnapshots().isEmpty()
+                    && part.ssyncdSnapshots().equals(part.snapshots()));
   }
 
   private void destroy(GenerationName name, SafeToDeleteProof proof, boolean leaveBookmark)
@@ -184,7 +184,7 @@ final class ZfsSnapshotPruner {
         // destroy -r" on zfs-fuse does not recurse from a dataset that lacks the snapshot.
         tree) {
       if (part.snapshot(name).isPresent() && done.stream().noneMatch(part.name()::startsWith)) {
-        destroyUnlessHeld(part.snapshotName(name), proof);
+        destroyUnlessBusy(part.snapshotName(name), proof);
         done.add(part.name() + "/");
       }
     }
@@ -194,7 +194,7 @@ final class ZfsSnapshotPruner {
    * Destroys a snapshot or dataset recursively. If a backup tool or a running transfer holds it, it
    * is skipped until a later run.
    */
-  private void destroyUnlessHeld(String target, SafeToDeleteProof proof) throws IOException {
+  private void destroyUnlessBusy(String target, SafeToDeleteProof proof) throws IOException {
     try {
       pool.zfs.destroy(proof, "destroy", "-r", target);
     } catch (DatasetException e) {
@@ -205,7 +205,7 @@ final class ZfsSnapshotPruner {
     }
   }
 
-  private static Set<GenerationName> collectGenerationNames(List<ZfsDatasetInfo> datasets) {
+  private static Set<GenerationName> generationNamesOfAllSnapshots(List<ZfsDatasetInfo> datasets) {
     return datasets.stream()
         .flatMap(part -> part.snapshots().stream())
         .flatMap(each -> each.generation().stream())

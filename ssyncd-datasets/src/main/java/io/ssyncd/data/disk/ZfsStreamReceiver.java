@@ -45,10 +45,10 @@ final class ZfsStreamReceiver {
    * dataset just before the stream ended. The same transfer can be retried; no full transfer is
    * needed.
    */
-  static final class ConcurrentSnapshotException extends IOException {
+  static final class SnapshotDuringReceiveException extends IOException {
     private static final long serialVersionUID = 1;
 
-    ConcurrentSnapshotException(String dataset, DatasetException cause) {
+    SnapshotDuringReceiveException(String dataset, DatasetException cause) {
       super(
           "another tool took a snapshot of " + dataset + " just as a transfer was finishing",
           cause);
@@ -72,7 +72,7 @@ final class ZfsStreamReceiver {
 
   /** Receives an incremental stream, or resumes an interrupted full or incremental stream. */
   void receiveIncremental(ZfsDatasetInfo target) throws IOException {
-    if (target.managedSnapshots().isEmpty()) {
+    if (target.ssyncdSnapshots().isEmpty()) {
       receiveFull(target.name());
       return;
     }
@@ -86,7 +86,7 @@ final class ZfsStreamReceiver {
             LastByteDelayingStream stream = new LastByteDelayingStream(to);
             from.writeSendStream(request, stream);
             to.flush();
-            destroyNewSnapshots(target);
+            destroySnapshotsTakenDuringTransfer(target);
             stream.writeDelayedByte();
           });
     } catch (DatasetException e) {
@@ -101,7 +101,7 @@ final class ZfsStreamReceiver {
       }
       if (snapshotsAtStreamEnd != null
           && !snapshotsAtStreamEnd.containsAll(listSnapshotNames(target))) {
-        throw new ConcurrentSnapshotException(target.name(), e);
+        throw new SnapshotDuringReceiveException(target.name(), e);
       }
       throw e;
     }
@@ -112,11 +112,11 @@ final class ZfsStreamReceiver {
    * first one that differs from the last replicated snapshot or cannot be destroyed. For example,
    * ZFS refuses to destroy the origin of the temporary clone into which it receives the stream.
    */
-  private void destroyNewSnapshots(ZfsDatasetInfo target) throws IOException {
+  private void destroySnapshotsTakenDuringTransfer(ZfsDatasetInfo target) throws IOException {
     List<SnapshotOrBookmark> earlier =
-        request.resumeToken().isEmpty() ? target.snapshots() : target.managedSnapshots();
+        request.resumeToken().isEmpty() ? target.snapshots() : target.ssyncdSnapshots();
     Set<String> known = earlier.stream().map(SnapshotOrBookmark::name).collect(Collectors.toSet());
-    String base = target.managedSnapshots().get(target.managedSnapshots().size() - 1).name();
+    String base = target.ssyncdSnapshots().get(target.ssyncdSnapshots().size() - 1).name();
     List<String> present = listSnapshotNames(target);
     int count = present.size();
     while (present.indexOf(base) >= 0
@@ -131,7 +131,7 @@ final class ZfsStreamReceiver {
       throws IOException {
     try {
       SafeToDeleteProof proof =
-          SafeToDeleteProof.forDataEqualToSnapshot(
+          SafeToDeleteProof.forDataUnchangedSinceSnapshot(
               snapshot, pool.changedBytesBetween(base, snapshot) > 0);
       pool.zfs.destroy(proof, "destroy", snapshot);
       log.info(

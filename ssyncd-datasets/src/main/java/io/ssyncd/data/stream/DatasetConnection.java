@@ -56,7 +56,7 @@ final class DatasetConnection {
   }
 
   /** Returns the name of the member at the other end. */
-  String member() {
+  String peerMemberName() {
     return member;
   }
 
@@ -87,7 +87,7 @@ final class DatasetConnection {
                 : DatasetException.FailureReason.FAILED,
             member + ": " + in.readUTF());
       }
-      in.readFully(bytes, 0, requireValidLength(length));
+      in.readFully(bytes, 0, requireValidChunkLength(length));
       responseConsumer.accept(bytes, length);
       all += length;
     }
@@ -101,7 +101,7 @@ final class DatasetConnection {
   void serve(DatasetStreamServer.Handler handler) throws IOException {
     tcpSocket.setSoTimeout((int) IDLE_TIMEOUT.toMillis());
     while (true) {
-      byte[] request = new byte[requireValidLength(in.readInt())];
+      byte[] request = new byte[requireValidChunkLength(in.readInt())];
       in.readFully(request);
       lastActivityNanos = System.nanoTime();
       ResponseStream response = new ResponseStream();
@@ -119,13 +119,13 @@ final class DatasetConnection {
   }
 
   private void writeChunk(byte[] bytes, int offset, int length) throws IOException {
-    out.writeInt(requireValidLength(length));
+    out.writeInt(requireValidChunkLength(length));
     out.write(bytes, offset, length);
     out.flush();
     lastActivityNanos = System.nanoTime();
   }
 
-  private static int requireValidLength(int length) throws IOException {
+  private static int requireValidChunkLength(int length) throws IOException {
     if (length < 0 || length > MAX_CHUNK_BYTES) {
       throw new IOException(
           "the dataset stream has a chunk with an invalid length of " + length + " bytes");

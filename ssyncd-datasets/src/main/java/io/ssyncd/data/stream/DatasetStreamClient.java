@@ -124,9 +124,9 @@ public final class DatasetStreamClient implements AutoCloseable {
     socket.bind(from);
     socket.connect(to, CONNECT_TIMEOUT_MS);
     DatasetConnection connection = tls.openAsClient(socket);
-    if (!connection.member().equals(member)) {
+    if (!connection.peerMemberName().equals(member)) {
       throw new IOException(
-          "a different member, " + connection.member() + ", responded at that address");
+          "a different member, " + connection.peerMemberName() + ", responded at that address");
     }
     return connection;
   }

@@ -1,7 +1,7 @@
 package io.ssyncd.data.stream;
 
-import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.log.concurrent.Threads;
 import java.io.Closeable;
 import java.io.IOException;
@@ -27,7 +27,7 @@ public final class DatasetStreamServer implements AutoCloseable {
    * connection for other requests.
    */
   private static final int MAX_CONNECTIONS_PER_HOST =
-      Dataset.MAX_DATASETS * (DataConfig.MAX_STREAMS + 1);
+      Dataset.MAX_DATASETS * (DatasetReplicationConfig.MAX_STREAMS + 1);
 
   private static final int MAX_CONNECTIONS = 1024;
 

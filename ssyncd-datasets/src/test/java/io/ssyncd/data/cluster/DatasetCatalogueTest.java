@@ -3,7 +3,7 @@ package io.ssyncd.data.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.DatasetSnapshot;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.GenerationName;
@@ -40,8 +40,9 @@ class DatasetCatalogueTest {
    */
   private static DatasetCatalogue catalogueAfterMinutes(
       int minutes, DatasetCatalogue from, SnapshotRetention keep) {
-    DataConfig config =
-        new DataConfig(1, Duration.ofMinutes(1), keep, Duration.ofDays(1), 0, 0, 1, List.of());
+    DatasetReplicationConfig config =
+        new DatasetReplicationConfig(
+            1, Duration.ofMinutes(1), keep, Duration.ofDays(1), 0, 0, 1, List.of());
     DatasetCatalogue now = from;
     for (int minute = 2; minute <= minutes; minute++) {
       now =
@@ -151,8 +152,8 @@ class DatasetCatalogueTest {
         .isInstanceOf(UnsupportedEntryException.class);
 
     DatasetCatalogueTable restored = new DatasetCatalogueTable();
-    restored.restore(table.snapshot());
+    restored.restore(table.encodeForRaftSnapshot());
     assertThat(restored.get("www")).isEqualTo(next);
-    assertThat(restored.digest()).isEqualTo(table.digest());
+    assertThat(restored.digestOfAllCatalogues()).isEqualTo(table.digestOfAllCatalogues());
   }
 }

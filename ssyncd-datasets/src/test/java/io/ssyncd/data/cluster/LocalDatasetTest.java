@@ -3,9 +3,9 @@ package io.ssyncd.data.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.DatasetSnapshot;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.GenerationName;
@@ -21,8 +21,8 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 class LocalDatasetTest {
-  private static final DataConfig CONFIG =
-      new DataConfig(
+  private static final DatasetReplicationConfig CONFIG =
+      new DatasetReplicationConfig(
           1,
           Duration.ofMinutes(1),
           new SnapshotRetention(0, 0, 0, 0),
@@ -36,7 +36,7 @@ class LocalDatasetTest {
   private static final SnapshotOffer OFFER =
       new SnapshotOffer() {
         @Override
-        public List<DatasetOrSubvolume> datasetsOrSubvolumes() {
+        public List<DatasetOrSubvolume> offeredDatasetsOrSubvolumes() {
           return List.of(new DatasetOrSubvolume("", "new", List.of("old"), Map.of()));
         }
 
@@ -61,7 +61,7 @@ class LocalDatasetTest {
                 (proxy, method, arguments) -> {
                   bases.add(
                       ((SnapshotOffer) arguments[1])
-                          .datasetsOrSubvolumes()
+                          .offeredDatasetsOrSubvolumes()
                           .get(0)
                           .incrementalBaseIds());
                   throw failure;
@@ -70,12 +70,12 @@ class LocalDatasetTest {
     DatasetCatalogue catalogue =
         new DatasetCatalogue(7, "a", "id", "", List.of(NEWEST), new TreeMap<>());
 
-    for (int i = 0; i <= FullCopyFallback.MAX_FAILURES; i++) {
+    for (int i = 0; i <= FullTransferFallback.MAX_FAILURES; i++) {
       assertThatThrownBy(
               () -> local.pullAndVerifySnapshot(new OfferedGeneration(NEWEST, OFFER), catalogue))
           .isSameAs(failure);
     }
 
-    assertThat(bases).hasSize(FullCopyFallback.MAX_FAILURES + 1).containsOnly(List.of("old"));
+    assertThat(bases).hasSize(FullTransferFallback.MAX_FAILURES + 1).containsOnly(List.of("old"));
   }
 }

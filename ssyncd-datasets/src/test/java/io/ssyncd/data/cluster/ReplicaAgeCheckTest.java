@@ -101,14 +101,14 @@ class ReplicaAgeCheckTest {
   }
 
   @Test
-  void ageLimitAdaptsToLongerSnapshotIntervalOfLeader() {
+  void allowsOlderReplicaWhenLeaderTakesSnapshotsLessOften() {
     confirmUnchangedAt(0, 300, 600);
     assertThat(readinessAt(899)).isEqualTo(READY);
     assertThat(readinessAt(920)).isEqualTo(NOT_READY);
   }
 
   @Test
-  void singleLongGapBetweenSnapshotsDoesNotRaiseAgeLimit() {
+  void singleLongSnapshotGapDoesNotRaiseMaximumReplicaAge() {
     confirmUnchangedAt(0, 60, 3600);
     assertThat(readinessAt(3680)).isEqualTo(NOT_READY);
   }

@@ -39,9 +39,9 @@ class BtrfsDriverTest extends DriverContract {
         .asString()
         .endsWith("/" + a.set.name() + "/nested");
 
-    a.driver.takeOffline(EPOCH);
+    a.driver.makeUnavailableToApplications(EPOCH);
     a.snapshot(2);
-    a.driver.convertToReplica(EPOCH);
+    a.driver.convertLiveDatasetToReplica(EPOCH);
 
     assertThat(a.fileInCopy(a.set.name() + ".lost-7", "nested/text")).hasContent("in no snapshot");
     Path lost = a.fileInCopy(a.set.name() + ".lost-7", "");
@@ -59,7 +59,8 @@ class BtrfsDriverTest extends DriverContract {
         .run("mount", "--mkdir", "--bind", a.host.mountPoint() + "/" + a.set.name(), elsewhere)
         .assertSuccess();
 
-    assertThatThrownBy(() -> a.driver.takeOffline(EPOCH)).hasMessageContaining("in use");
+    assertThatThrownBy(() -> a.driver.makeUnavailableToApplications(EPOCH))
+        .hasMessageContaining("in use");
   }
 
   /**
@@ -71,9 +72,9 @@ class BtrfsDriverTest extends DriverContract {
       DatasetDriver driver =
           DatasetDrivers.create(
               new Dataset(arguments[0], Dataset.FileSystem.BTRFS, arguments[1], arguments[2]));
-      driver.takeOffline(EPOCH);
+      driver.makeUnavailableToApplications(EPOCH);
       driver.takeSnapshot(generation(2), generation(1));
-      driver.convertToReplica(EPOCH);
+      driver.convertLiveDatasetToReplica(EPOCH);
     }
   }
 
@@ -110,8 +111,8 @@ class BtrfsDriverTest extends DriverContract {
 
   @Test
   void failbackSucceedsWhenDatasetContainsReflinkedFiles() throws IOException {
-    a.driver.takeOffline(EPOCH);
-    a.driver.convertToReplica(EPOCH);
+    a.driver.makeUnavailableToApplications(EPOCH);
+    a.driver.convertLiveDatasetToReplica(EPOCH);
     b.goLive(1);
     b.host
         .run("cp", "--reflink=always", b.file("large").toString(), b.file("clone").toString())
@@ -138,7 +139,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void keepsOnlyTheLatestFormerLiveSubvolume() throws IOException {
+  void recoveryKeepsOnlyOneSubvolumeLeftByRepeatedStepDowns() throws IOException {
     a.stepDown(2);
     a.goLive(2);
     a.stepDown(3);
@@ -155,10 +156,10 @@ class BtrfsDriverTest extends DriverContract {
 
   @Test
   void preservesDataWrittenBetweenLastSnapshotAndStepDown() throws IOException {
-    a.driver.takeOffline(EPOCH);
+    a.driver.makeUnavailableToApplications(EPOCH);
     a.snapshot(2);
     Files.writeString(a.fileInCopy(a.set.name() + ".down", "text"), "too late");
-    a.driver.convertToReplica(EPOCH);
+    a.driver.convertLiveDatasetToReplica(EPOCH);
 
     a.endQuarantine();
 
@@ -191,7 +192,8 @@ class BtrfsDriverTest extends DriverContract {
   void refusesToTakeDatasetOfflineWhileLoopDeviceUsesIt() throws IOException {
     a.sh("truncate -s 8M $1/image; mkfs.ext4 -q $1/image; mount --mkdir -o loop $1/image loop");
     try {
-      assertThatThrownBy(() -> a.driver.takeOffline(EPOCH)).hasMessageContaining("the loop device");
+      assertThatThrownBy(() -> a.driver.makeUnavailableToApplications(EPOCH))
+          .hasMessageContaining("the loop device");
       assertThat(a.file("image")).exists();
     } finally {
       a.sh("umount loop");
@@ -206,7 +208,8 @@ class BtrfsDriverTest extends DriverContract {
         "mkdir \"$1/up per\" $1/work lower merged; mount -t overlay none merged"
             + " -o \"lowerdir=$PWD/lower,upperdir=$PWD/$1/up per,workdir=$PWD/$1/work\"");
     try {
-      assertThatThrownBy(() -> a.driver.takeOffline(EPOCH)).hasMessageContaining("the overlay at");
+      assertThatThrownBy(() -> a.driver.makeUnavailableToApplications(EPOCH))
+          .hasMessageContaining("the overlay at");
     } finally {
       a.sh("umount merged");
     }
@@ -260,7 +263,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void preservesSnapshotsWithInheritedReceivedUuid() throws IOException {
+  void recoveryPreservesSnapshotThatInheritedReceivedUuidFromLiveSubvolume() throws IOException {
     makeLiveSetAReceivedSubvolume();
     a.write("text", "only in a snapshot of release 1.0.0");
     a.sh("btrfs subvolume snapshot -r $1 copies/$1@ssyncd-7-2");
@@ -273,7 +276,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void pruningKeepsSnapshotUnlessANewerCommittedSnapshotRemains() throws IOException {
+  void pruningPreservesSnapshotsIfNoNewerCommittedSnapshotRemains() throws IOException {
     a.write("text", "never a generation");
     GenerationName uncommitted = new GenerationName(0, 2);
     a.driver.takeSnapshot(uncommitted, generation(1));
@@ -285,7 +288,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverBacksUpDirectoryAtDatasetPathAcrossSubvolumes() throws IOException {
+  void failoverPreservesStrayDirectoryWhenReplicasAreInAnotherSubvolume() throws IOException {
     b.sh("btrfs subvolume create own$1; mkdir -p $1/deep; echo default > $1/deep/index.html");
     Path copies = Path.of(b.set.liveLocation()).resolveSibling("own" + b.set.name());
     b.useCopies(copies);
@@ -307,7 +310,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void deletingPreservedCopyOfSymlinkKeepsLinkTarget() throws IOException {
+  void deletingPreservedSymlinkDoesNotDeleteItsTarget() throws IOException {
     b.sh("mkdir $1-target; echo kept > $1-target/text; ln -s \"$PWD/$1-target\" $1");
     b.goLive(1);
 

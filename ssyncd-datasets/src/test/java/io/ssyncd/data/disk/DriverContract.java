@@ -9,7 +9,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.DatasetSnapshot;
-import io.ssyncd.testkit.DataHost;
+import io.ssyncd.testkit.SimulatedDatasetHost;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -35,7 +35,7 @@ abstract class DriverContract {
   static final int LARGE = 1_000_000;
 
   private final Dataset.FileSystem kind;
-  private final List<DataHost> hosts = new ArrayList<>();
+  private final List<SimulatedDatasetHost> hosts = new ArrayList<>();
   private int sets;
   TestDisk a;
   TestDisk b;
@@ -48,18 +48,19 @@ abstract class DriverContract {
   @BeforeAll
   void mount(@TempDir Path dir) {
     assumeTrue(
-        DataHost.unavailableReason().isEmpty(), () -> DataHost.unavailableReason().orElseThrow());
+        SimulatedDatasetHost.unavailableReason().isEmpty(),
+        () -> SimulatedDatasetHost.unavailableReason().orElseThrow());
     for (String name : List.of("a", "b")) {
       hosts.add(
           kind == Dataset.FileSystem.ZFS
-              ? DataHost.createWithZfs(dir.resolve(name))
-              : DataHost.createWithBtrfs(dir.resolve(name)));
+              ? SimulatedDatasetHost.createWithZfs(dir.resolve(name))
+              : SimulatedDatasetHost.createWithBtrfs(dir.resolve(name)));
     }
   }
 
   @AfterAll
   void unmount() {
-    hosts.forEach(DataHost::close);
+    hosts.forEach(SimulatedDatasetHost::close);
   }
 
   @BeforeEach
@@ -97,9 +98,9 @@ abstract class DriverContract {
   }
 
   @Test
-  void failoverAloneDoesNotCountAsDatasetChangeButFileEditsDo() throws IOException {
+  void snapshotReportsChangedBytesAfterEditsButNotAfterFailover() throws IOException {
     b.goLive(1);
-    b.driver.takeOffline(EPOCH);
+    b.driver.makeUnavailableToApplications(EPOCH);
     assertThat(b.driver.takeSnapshot(generation(2), generation(1))).isZero();
 
     Files.delete(a.file("text"));
@@ -111,14 +112,14 @@ abstract class DriverContract {
   }
 
   @Test
-  void preservesDivergedWritesAndFailsBackIncrementally() throws IOException {
+  void oldLeaderPreservesUnreplicatedWritesAndFailsBackIncrementally() throws IOException {
     a.write("text", "only on a");
     b.goLive(1);
     b.write("text", "of b");
     DatasetSnapshot third = b.snapshot(3);
-    a.driver.takeOffline(EPOCH);
+    a.driver.makeUnavailableToApplications(EPOCH);
     DatasetSnapshot lost = a.snapshot(2);
-    a.driver.convertToReplica(EPOCH);
+    a.driver.convertLiveDatasetToReplica(EPOCH);
 
     a.runWithCrashAfterEachCommand(
         () -> {
@@ -188,7 +189,7 @@ abstract class DriverContract {
   @Test
   void refusesToTakeDatasetOfflineWhileFileIsOpen() throws IOException {
     try (OutputStream open = Files.newOutputStream(a.file("log"))) {
-      assertThatThrownBy(() -> a.driver.takeOffline(EPOCH))
+      assertThatThrownBy(() -> a.driver.makeUnavailableToApplications(EPOCH))
           .isInstanceOfSatisfying(
               DatasetException.class,
               e ->

@@ -8,7 +8,7 @@ import io.ssyncd.data.DatasetSnapshot;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.SnapshotOffer;
 import io.ssyncd.log.process.ChildProcess;
-import io.ssyncd.testkit.DataHost;
+import io.ssyncd.testkit.SimulatedDatasetHost;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -34,11 +34,11 @@ final class TestDisk {
   private static final Pattern READ_ONLY_COMMAND =
       Pattern.compile("(get|list|send|subvolume (show|list)) .*");
 
-  final DataHost host;
+  final SimulatedDatasetHost host;
   Dataset set;
   final AtomicLong pulledBytes = new AtomicLong();
   DatasetDriver driver;
-  private Duration quarantine = SubvolumeQuarantine.QUARANTINE;
+  private Duration quarantine = DelayedSubvolumeDeleter.QUARANTINE;
   private final Set<List<String>> survived = new HashSet<>();
   private boolean crashesEnabled;
   private boolean dead;
@@ -51,7 +51,7 @@ final class TestDisk {
     private static final long serialVersionUID = 1;
   }
 
-  TestDisk(DataHost host, Dataset.FileSystem kind, String name) throws IOException {
+  TestDisk(SimulatedDatasetHost host, Dataset.FileSystem kind, String name) throws IOException {
     this.host = host;
     Path top = host.toPathOutsideMountNamespace(host.mountPoint());
     if (kind == Dataset.FileSystem.ZFS) {
@@ -93,8 +93,8 @@ final class TestDisk {
   }
 
   private DatasetDriver open() {
-    FileSystemCommand program =
-        new FileSystemCommand(
+    ZfsOrBtrfsCommandRunner program =
+        new ZfsOrBtrfsCommandRunner(
             Stream.concat(host.commandPrefix().stream(), Stream.of(isZfs() ? "zfs" : "btrfs"))
                 .toList()) {
           private @Nullable ChildProcess last;
@@ -144,9 +144,9 @@ final class TestDisk {
    * down.
    */
   void stepDown(int lastGeneration) throws IOException {
-    driver.takeOffline(EPOCH);
+    driver.makeUnavailableToApplications(EPOCH);
     snapshot(lastGeneration);
-    driver.convertToReplica(EPOCH);
+    driver.convertLiveDatasetToReplica(EPOCH);
   }
 
   /** Runs a shell script in the dataset's parent directory, with the dataset name as {@code $1}. */
@@ -239,8 +239,8 @@ final class TestDisk {
         generation(number),
         new SnapshotOffer() {
           @Override
-          public List<DatasetOrSubvolume> datasetsOrSubvolumes() {
-            return offer.datasetsOrSubvolumes();
+          public List<DatasetOrSubvolume> offeredDatasetsOrSubvolumes() {
+            return offer.offeredDatasetsOrSubvolumes();
           }
 
           @Override

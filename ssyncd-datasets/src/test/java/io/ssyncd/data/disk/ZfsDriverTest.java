@@ -68,7 +68,7 @@ class ZfsDriverTest extends DriverContract {
   void replicatesChildDatasetRenamesAndDeletionsDespiteCrashes() throws IOException {
     DatasetSnapshot second = createAndReplicateChildren("p", "p/deep one", "q");
     String live = a.set.liveLocation();
-    a.driver.takeOffline(EPOCH);
+    a.driver.makeUnavailableToApplications(EPOCH);
     a.zfs("destroy", "-r", live + "/q");
     a.zfs("rename", live + "/p/deep one", live + "/q");
     a.zfs("rename", live + "/p", live + "/q/p");
@@ -104,7 +104,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverDiscardsChildDatasetChangesOfIncompleteTransfer() throws IOException {
+  void failoverRevertsChildDatasetsToLastCompletelyReceivedSnapshot() throws IOException {
     createAndReplicateChildren("p");
     a.write("p/text", "ahead");
     a.zfs("create", a.set.liveLocation() + "/new");
@@ -170,7 +170,7 @@ class ZfsDriverTest extends DriverContract {
   @Test
   void replicatesMountPointAndKeepsThirdPartySnapshots() throws IOException {
     Path elsewhere = b.host.mountPoint().resolve("elsewhere");
-    a.driver.takeOffline(EPOCH);
+    a.driver.makeUnavailableToApplications(EPOCH);
     a.zfs("set", "mountpoint=" + elsewhere, a.set.liveLocation());
     a.zfs("snapshot", a.set.liveLocation() + "@mine");
     a.snapshot(2);
@@ -221,7 +221,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void fullCopyKeepsZfsPropertiesAndLimitsRetainedOldReplicas() throws IOException {
+  void fullCopyKeepsZfsPropertiesAndFailsIfPreservedCopiesAccumulate() throws IOException {
     b.zfs("set", "my:backup=two words", replicaNameOnB());
     for (int number = 2; number <= 3; number++) {
       a.snapshot(number);
@@ -336,7 +336,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void deletingPreservedLocalFilesDoesNotFollowSymlinks() throws IOException {
+  void deletingPreservedCopyOfDirectoryDoesNotFollowSymlinks() throws IOException {
     b.sh("mkdir -p $1/a/b $1-target; touch $1/a/b/file; echo kept > $1-target/text");
     b.sh("ln -s ../../$1-target $1/a/link");
     b.goLive(1);
@@ -365,7 +365,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverKeepsManualWritesToChildDatasetAfterInterruptedTransfer() throws IOException {
+  void failoverPreservesManualWritesToChildDatasetAfterInterruptedTransfer() throws IOException {
     createAndReplicateChildren("p");
     a.snapshot(3);
     assertThatThrownBy(() -> b.pull(a, 3, request -> request.path().isEmpty()))
@@ -379,10 +379,11 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverKeepsManualWritesToChildDatasetStillBeingReceived() throws IOException {
+  void failoverPreservesManualWritesToNewChildDatasetOfInterruptedTransfer() throws IOException {
     a.zfs("create", a.set.liveLocation() + "/new");
     a.snapshot(2);
-    String id = a.driver.offerSnapshotForTransfer(generation(2)).datasetsOrSubvolumes().get(1).id();
+    String id =
+        a.driver.offerSnapshotForTransfer(generation(2)).offeredDatasetsOrSubvolumes().get(1).id();
     assertThatThrownBy(() -> b.pull(a, 2, request -> request.path().isEmpty()))
         .hasMessageContaining("broke");
     writeByHand(b.set.name() + ".incoming/" + id);
@@ -397,7 +398,7 @@ class ZfsDriverTest extends DriverContract {
   void pruningKeepsChildDatasetsThatWereCreatedOrModifiedOnStandby() throws IOException {
     createAndReplicateChildren("p");
     b.zfs("create", replicaNameOnB() + "/own");
-    a.driver.takeOffline(EPOCH);
+    a.driver.makeUnavailableToApplications(EPOCH);
     a.zfs("destroy", "-r", a.set.liveLocation() + "/p");
     a.snapshot(3);
     b.pull(a, 3);
@@ -411,7 +412,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void pruningKeepsSnapshotIfNoNewerSnapshotExists() throws IOException {
+  void pruningTurnsNewestSnapshotIntoPreservedCopy() throws IOException {
     a.write("text", "two");
     a.driver.takeSnapshot(generation(2), generation(1));
 
@@ -424,8 +425,8 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void rejectsDestructiveZfsCommandsThatSkipSafetyCheck() {
-    FileSystemCommand zfs = new FileSystemCommand(List.of("false"));
+  void rejectsDestructiveZfsCommandsWithoutSafeToDeleteProof() {
+    ZfsOrBtrfsCommandRunner zfs = new ZfsOrBtrfsCommandRunner(List.of("false"));
     for (String command :
         List.of("destroy -r a", "rollback a@b", "receive -A a", "receive -uF a", "recv -u -F a")) {
       List<String> words = List.of(command.split(" "));

@@ -22,9 +22,13 @@ final class ConflictCopyDismisser {
     // Refresh the members' states first, because the dismiss request is sent only to members that
     // report conflict copies.
     return sets.peerStates()
-        .refresh()
+        .fetchStatesFromReachableBalancers()
         .thenCompose(refreshed -> dismissOnMembersWithCopies(sets, set))
-        .thenCompose(results -> sets.peerStates().refresh().thenApply(refreshed -> results));
+        .thenCompose(
+            results ->
+                sets.peerStates()
+                    .fetchStatesFromReachableBalancers()
+                    .thenApply(refreshed -> results));
   }
 
   private static CompletableFuture<List<ConflictDismissalResult>> dismissOnMembersWithCopies(

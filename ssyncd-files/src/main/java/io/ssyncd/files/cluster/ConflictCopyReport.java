@@ -1,7 +1,7 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.DisplacedEdit;
-import io.ssyncd.files.UndoneChanges;
+import io.ssyncd.files.OverwrittenLocalEdit;
+import io.ssyncd.files.RevertedLocalChanges;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -43,7 +43,7 @@ record ConflictCopyReport(int count, List<String> newestCopyDescriptions) {
    * Summarizes the conflict copies of the file set in {@code root}. The list must be ordered oldest
    * first.
    */
-  static ConflictCopyReport summarize(Path root, List<DisplacedEdit> copies) {
+  static ConflictCopyReport summarize(Path root, List<OverwrittenLocalEdit> copies) {
     List<String> lines = new ArrayList<>();
     int bytes = 0;
     for (int at = copies.size() - 1; at >= 0 && lines.size() < MAX_LISTED_COPIES; at--) {
@@ -58,7 +58,7 @@ record ConflictCopyReport(int count, List<String> newestCopyDescriptions) {
     return new ConflictCopyReport(copies.size(), lines);
   }
 
-  private static String describeOverwrittenEdit(Path root, DisplacedEdit edit) {
+  private static String describeOverwrittenEdit(Path root, OverwrittenLocalEdit edit) {
     if (edit.hasCopy()) {
       return "the edit of "
           + edit.path()
@@ -70,7 +70,7 @@ record ConflictCopyReport(int count, List<String> newestCopyDescriptions) {
           + edit.conflictCopyPath();
     }
     String change =
-        edit.undoneOwnerAndMode().equals(UndoneChanges.DELETED)
+        edit.undoneOwnerAndMode().equals(RevertedLocalChanges.DELETED)
             ? "the deletion of " + edit.path()
             : "the change of " + edit.path() + " to " + edit.undoneOwnerAndMode();
     return change

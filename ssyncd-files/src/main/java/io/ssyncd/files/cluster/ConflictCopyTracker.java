@@ -1,9 +1,9 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.DisplacedEdit;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
+import io.ssyncd.files.OverwrittenLocalEdit;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.HashSet;
@@ -29,7 +29,7 @@ final class ConflictCopyTracker {
    */
   private final Set<Long> compared = new HashSet<>();
 
-  private List<DisplacedEdit> copies = List.of();
+  private List<OverwrittenLocalEdit> copies = List.of();
   private ConflictCopyReport report = ConflictCopyReport.NONE;
   private long retryNanos = System.nanoTime();
 
@@ -44,9 +44,9 @@ final class ConflictCopyTracker {
 
   /** Reloads the list of conflict copies from disk, without contacting other members. */
   void reloadConflictCopyListFromDisk() {
-    List<DisplacedEdit> now;
+    List<OverwrittenLocalEdit> now;
     try {
-      now = tree.displacedEdits();
+      now = tree.listOverwrittenLocalEdits();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -62,12 +62,13 @@ final class ConflictCopyTracker {
    * Deletes the conflict copies whose content is part of a successfully rolled-out version,
    * including versions that this member never installed.
    */
-  void deleteCopiesContainedInRolledOutVersions() {
+  void deleteCopiesMatchingRolledOutVersions() {
     reloadConflictCopyListFromDisk();
     if (copies.isEmpty() || System.nanoTime() - retryNanos < 0) {
       return;
     }
-    long oldestBase = copies.stream().mapToLong(DisplacedEdit::previousVersion).min().orElseThrow();
+    long oldestBase =
+        copies.stream().mapToLong(OverwrittenLocalEdit::previousVersion).min().orElseThrow();
     List<FileSetVersion> proven =
         context.table().historyOf(tree.fileSetConfig().name()).all().stream()
             .filter(
@@ -75,7 +76,7 @@ final class ConflictCopyTracker {
             .toList();
     compared.retainAll(proven.stream().map(FileSetVersion::number).toList());
     for (FileSetVersion version : proven) {
-      if (compared.contains(version.number()) || deleteCopiesContainedIn(version)) {
+      if (compared.contains(version.number()) || tryDeleteCopiesMatchingVersion(version)) {
         compared.add(version.number());
       } else {
         retryNanos = System.nanoTime() + context.timings().stateRefreshInterval().toNanos();
@@ -84,7 +85,7 @@ final class ConflictCopyTracker {
     reloadConflictCopyListFromDisk();
   }
 
-  private boolean deleteCopiesContainedIn(FileSetVersion version) {
+  private boolean tryDeleteCopiesMatchingVersion(FileSetVersion version) {
     String name = tree.fileSetConfig().name();
     try {
       Manifest manifest =
@@ -105,7 +106,7 @@ final class ConflictCopyTracker {
 
   /** Stops reporting all conflict copies, and returns how many there were. */
   int dismissAllCopies() throws IOException {
-    List<DisplacedEdit> dismissed = tree.displacedEdits();
+    List<OverwrittenLocalEdit> dismissed = tree.listOverwrittenLocalEdits();
     tree.dismissConflictCopies();
     log.info(
         "File set {}: an operator dismissed {} conflict copies.",

@@ -177,11 +177,11 @@ final class FileSetContentStore {
    * disks.
    */
   Set<Hash> manifestsRetainedBy(String member) {
-    return manifestHashesOfMatchingVersions(
+    return manifestHashesOfVersionsWhere(
         each -> each.state() != State.DROPPED || each.author().equals(member));
   }
 
-  private Set<Hash> manifestHashesOfMatchingVersions(Predicate<FileSetVersion> versionFilter) {
+  private Set<Hash> manifestHashesOfVersionsWhere(Predicate<FileSetVersion> versionFilter) {
     Set<Hash> manifests = new HashSet<>();
     for (FileSetVersionHistory versions : table.historiesByFileSet().values()) {
       versions.all().stream()
@@ -210,7 +210,7 @@ final class FileSetContentStore {
           named.addAll(loadManifest(manifest).contentHashes);
         }
       }
-      named.addAll(manifestHashesOfMatchingVersions(each -> true));
+      named.addAll(manifestHashesOfVersionsWhere(each -> true));
       blobs.retainOnly(named);
       return true;
     } finally {

@@ -73,7 +73,7 @@ final class FileSetCoordinator {
    */
   void schedulePeriodicWorkNow() {
     if (!runScheduled.getAndSet(true)) {
-      executeOnLoop(this::runPeriodicWorkAndReschedule);
+      executeOnCoordinatorThread(this::runPeriodicWorkAndReschedule);
     }
   }
 
@@ -81,7 +81,7 @@ final class FileSetCoordinator {
    * Schedules an immediate check of whether a rollout can advance. May be called from any thread.
    */
   void scheduleRolloutCheck() {
-    executeOnLoop(this::advanceAllRolloutsIfLeader);
+    executeOnCoordinatorThread(this::advanceAllRolloutsIfLeader);
   }
 
   private void runPeriodicWorkAndReschedule() {
@@ -108,7 +108,7 @@ final class FileSetCoordinator {
         .anyMatch(versions -> versions.inProgress() != null);
   }
 
-  private void executeOnLoop(Runnable task) {
+  private void executeOnCoordinatorThread(Runnable task) {
     try {
       loop.execute(() -> runLoggingErrors(task));
     } catch (RejectedExecutionException e) {
@@ -131,10 +131,10 @@ final class FileSetCoordinator {
       rolloutPlanners.clear();
     }
     if (!leads || now - lastRunNanos > PROCESS_PAUSE_THRESHOLD.toNanos()) {
-      sets.peerStates().restartUnresponsiveMemberTimeout();
+      sets.peerStates().restartWaitForUnresponsiveMembers();
     }
     lastRunNanos = now;
-    sets.peerStates().broadcastStateDigestAndPollPeers(leads && isRolloutInProgress());
+    sets.peerStates().broadcastLocalStateDigestAndPollPeers(leads && isRolloutInProgress());
     advanceAllRolloutsIfLeader();
     if (now - lastGcCheckNanos > GC_CHECK_INTERVAL.toNanos()) {
       lastGcCheckNanos = now;
@@ -175,7 +175,8 @@ final class FileSetCoordinator {
               .link()
               .propose(step.encode())
               .whenComplete(
-                  (committed, error) -> executeOnLoop(() -> onProposalComplete(name, error)));
+                  (committed, error) ->
+                      executeOnCoordinatorThread(() -> onProposalComplete(name, error)));
     }
   }
 
@@ -242,7 +243,7 @@ final class FileSetCoordinator {
                 });
   }
 
-  private void recordGarbageCollection(Set<Hash> retainedManifestHashes) {
+  private void onGarbageCollectionFinished(Set<Hash> retainedManifestHashes) {
     retainedManifests = retainedManifestHashes;
     lastGcNanos = System.nanoTime();
   }
@@ -250,7 +251,7 @@ final class FileSetCoordinator {
   private void collectGarbage(Set<Hash> retainedManifestHashes) {
     try {
       if (context.contents().collectGarbage(context.self())) {
-        executeOnLoop(() -> recordGarbageCollection(retainedManifestHashes));
+        executeOnCoordinatorThread(() -> onGarbageCollectionFinished(retainedManifestHashes));
       }
     } catch (IOException e) {
       log.warn(

@@ -1,6 +1,6 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.FileSetRefusedException;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
@@ -19,12 +19,13 @@ final class FileSetCounters {
     for (String name : NAMES) {
       counts.put(name, 0L);
     }
-    for (RefusedException.RefusalReason reason : RefusedException.RefusalReason.values()) {
+    for (FileSetRefusedException.RefusalReason reason :
+        FileSetRefusedException.RefusalReason.values()) {
       counts.put(refusalCounterName(reason), 0L);
     }
   }
 
-  private static String refusalCounterName(RefusedException.RefusalReason reason) {
+  private static String refusalCounterName(FileSetRefusedException.RefusalReason reason) {
     return "refused_" + reason.name().toLowerCase(Locale.ROOT);
   }
 
@@ -32,7 +33,7 @@ final class FileSetCounters {
     counts.merge(counterName, delta, Long::sum);
   }
 
-  void countRefusal(RefusedException.RefusalReason reason) {
+  void countRefusal(FileSetRefusedException.RefusalReason reason) {
     add(refusalCounterName(reason), 1);
   }
 

@@ -2,13 +2,13 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.ConflictDismissalResult;
 import io.ssyncd.files.FileSet;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.Warning;
 import java.io.IOException;
@@ -94,7 +94,7 @@ abstract class FileSetOperatorCommands implements FileSets {
         holds
             && reported
                 .reloadProgress()
-                .hasVersionAndState(currentVersion, FileSetStepProgress.State.READY);
+                .hasVersionAndState(currentVersion, FileSetRolloutStepProgress.State.READY);
     String text = reported.problem();
     if (!equal && text.isEmpty()) {
       text =
@@ -162,7 +162,7 @@ abstract class FileSetOperatorCommands implements FileSets {
    * success to mean that every file was replicated.
    */
   private static CompletableFuture<FileSetVersion> failIfFilesWereOmitted(
-      FileSetVersion version, List<WithheldPath> omitted, boolean dryRun) {
+      FileSetVersion version, List<UnpublishablePath> omitted, boolean dryRun) {
     boolean accepted =
         dryRun
             ? Objects.toString(version.why(), "").isEmpty()
@@ -173,7 +173,7 @@ abstract class FileSetOperatorCommands implements FileSets {
     String outcome =
         dryRun ? "a new version would be installed" : "version " + version.number() + " is live";
     return CompletableFuture.failedFuture(
-        WithheldPath.toException(outcome + ", but without some files: ", omitted));
+        UnpublishablePath.toException(outcome + ", but without some files: ", omitted));
   }
 
   @Override
@@ -184,9 +184,9 @@ abstract class FileSetOperatorCommands implements FileSets {
   }
 
   @Override
-  public CompletableFuture<FileSetVersion> restoreLastStoredVersion(String set) {
+  public CompletableFuture<FileSetVersion> installLastLocallyStoredVersion(String set) {
     FileSetWorker worker = requireWorkerForFileSet(set);
-    return callOnFileSetThread(worker, worker::restoreLastStoredVersion);
+    return callOnFileSetThread(worker, worker::restoreLastGoodVersionFromLocalStore);
   }
 
   @Override
@@ -200,8 +200,8 @@ abstract class FileSetOperatorCommands implements FileSets {
   }
 
   @Override
-  public SortedMap<String, List<WithheldPath>> withheldPaths() {
-    return computeForEachFileSet(set -> set.tree().withheldPaths());
+  public SortedMap<String, List<UnpublishablePath>> withheldPaths() {
+    return computeForEachFileSet(set -> set.tree().pathsWithheldFromPublishing());
   }
 
   private <T> SortedMap<String, T> computeForEachFileSet(Function<FileSetWorker, T> value) {
@@ -239,8 +239,8 @@ abstract class FileSetOperatorCommands implements FileSets {
   private static void submitOrFail(FileSetWorker worker, CompletableFuture<?> done, Runnable task) {
     if (!worker.trySubmit(task)) {
       done.completeExceptionally(
-          new RefusedException(
-              RefusedException.RefusalReason.BUSY,
+          new FileSetRefusedException(
+              FileSetRefusedException.RefusalReason.BUSY,
               "too many requests are pending for this file set. Try again later"));
     }
   }
@@ -293,7 +293,7 @@ abstract class FileSetOperatorCommands implements FileSets {
   }
 
   @Override
-  public byte[] read(String set, Hash hash, int maxBytes) throws IOException {
+  public byte[] readFileContent(String set, Hash hash, int maxBytes) throws IOException {
     FileSetWorker worker = requireWorkerForFileSet(set);
     for (FileSetVersion version : history(set)) {
       Hash manifest = version.manifest();
@@ -331,7 +331,7 @@ abstract class FileSetOperatorCommands implements FileSets {
     SortedMap<String, Long> all = new TreeMap<>(now.context().counters().snapshot());
     long overflows =
         now.workersByName().values().stream()
-            .mapToLong(set -> set.tree().watchOverflowCount())
+            .mapToLong(set -> set.tree().fileEventQueueOverflowCount())
             .sum();
     all.put("overflows", overflows);
     return all;

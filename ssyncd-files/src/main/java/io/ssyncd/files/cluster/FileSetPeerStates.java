@@ -71,7 +71,7 @@ final class FileSetPeerStates {
    * @param pollEvenIfUnchanged whether to query every reachable load balancer, even if its digest
    *     is unchanged
    */
-  void broadcastStateDigestAndPollPeers(boolean pollEvenIfUnchanged) {
+  void broadcastLocalStateDigestAndPollPeers(boolean pollEvenIfUnchanged) {
     link.publish(
         Bytes.of(Hash.of(FileSetMemberState.encode(localStates.get())).bytes().toArray(), 0, 8));
     Map<String, Bytes> notices = link.notices();
@@ -97,13 +97,13 @@ final class FileSetPeerStates {
    * Requests the file set states from every reachable load balancer, even if its advertised state
    * digest is unchanged.
    */
-  void pollAll() {
-    broadcastStateDigestAndPollPeers(/* pollEvenIfUnchanged= */ true);
+  void pollAllReachableBalancers() {
+    broadcastLocalStateDigestAndPollPeers(/* pollEvenIfUnchanged= */ true);
   }
 
   private void requestStates(String member, Bytes stateDigest) {
     var unused =
-        fetchStates(member, stateDigest)
+        fetchAndCacheFileSetStates(member, stateDigest)
             .whenComplete((done, error) -> pendingRequests.remove(member));
   }
 
@@ -111,17 +111,17 @@ final class FileSetPeerStates {
    * Requests the file set states of all reachable balancers now. The future completes when every
    * request has succeeded or failed.
    */
-  CompletableFuture<Void> refresh() {
+  CompletableFuture<Void> fetchStatesFromReachableBalancers() {
     return CompletableFuture.allOf(
         link.members().stream()
             .filter(member -> !member.self() && !member.witness() && member.reachable())
-            .map(member -> fetchStates(member.name(), Bytes.EMPTY))
+            .map(member -> fetchAndCacheFileSetStates(member.name(), Bytes.EMPTY))
             .toArray(CompletableFuture[]::new));
   }
 
-  private CompletableFuture<Void> fetchStates(String member, Bytes stateDigest) {
+  private CompletableFuture<Void> fetchAndCacheFileSetStates(String member, Bytes stateDigest) {
     return link.ask(member, FileSetPeerRequest.createFileSetStatesRequest().encode())
-        .thenAccept(response -> handleResponse(member, response, stateDigest))
+        .thenAccept(response -> cacheReportedFileSetStates(member, response, stateDigest))
         .exceptionally(
             error -> {
               log.debug("Could not get the state of the file sets from {}.", member, error);
@@ -136,7 +136,7 @@ final class FileSetPeerStates {
     return names;
   }
 
-  private void handleResponse(String member, byte[] response, Bytes stateDigest) {
+  private void cacheReportedFileSetStates(String member, byte[] response, Bytes stateDigest) {
     try {
       lastReports.put(
           member,
@@ -154,7 +154,7 @@ final class FileSetPeerStates {
    * Restarts the timeout after which rollouts stop waiting for a member that does not respond. Call
    * this method when polling resumes after a pause.
    */
-  void restartUnresponsiveMemberTimeout() {
+  void restartWaitForUnresponsiveMembers() {
     sinceNanos = System.nanoTime();
   }
 

@@ -1,13 +1,13 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
-import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.log.Committed;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
@@ -28,8 +28,8 @@ final class FileSetPublisher {
   private final LocalTree tree;
   private final String name;
   private final FileSetContext context;
-  private final RecentVersionProposals proposals;
-  private final OwnVersionTracker ownVersions;
+  private final LocallyProposedVersions proposals;
+  private final LocallyPublishedVersionTracker ownVersions;
   private final Executor setExecutor;
   private final Supplier<String> publishBlocker;
   private final Map<CompletableFuture<FileSetVersion>, VersionAwaitingRollout> awaited =
@@ -58,7 +58,7 @@ final class FileSetPublisher {
    */
   @FunctionalInterface
   private interface ManifestCollector {
-    Manifest collect(Manifest previousVersion) throws IOException, RefusedException;
+    Manifest collect(Manifest previousVersion) throws IOException, FileSetRefusedException;
   }
 
   /**
@@ -71,8 +71,8 @@ final class FileSetPublisher {
   FileSetPublisher(
       LocalTree tree,
       FileSetContext context,
-      RecentVersionProposals proposals,
-      OwnVersionTracker ownVersions,
+      LocallyProposedVersions proposals,
+      LocallyPublishedVersionTracker ownVersions,
       Supplier<String> publishBlocker,
       Executor setExecutor) {
     this.tree = tree;
@@ -99,8 +99,10 @@ final class FileSetPublisher {
             sourceDirectory.isPresent()
                 ? tree.prepareForPublishing(sourceDirectory.get(), before, allowMassDeletion)
                 : tree.prepareForPublishing(before, allowMassDeletion);
-    ProposalSource source =
-        sourceDirectory.isEmpty() ? ProposalSource.LIVE_DIRECTORY : ProposalSource.IMPORTED;
+    ProposedFilesSource source =
+        sourceDirectory.isEmpty()
+            ? ProposedFilesSource.LIVE_DIRECTORY
+            : ProposedFilesSource.IMPORTED;
     publish(collector, source, new PublishOptions(note, dryRun), done);
   }
 
@@ -108,19 +110,19 @@ final class FileSetPublisher {
   void publishEditsFromLastScan(CompletableFuture<FileSetVersion> done) {
     publish(
         tree::prepareLastScanForPublishing,
-        ProposalSource.LIVE_DIRECTORY,
+        ProposedFilesSource.LIVE_DIRECTORY,
         PublishOptions.withoutDryRun(""),
         done);
   }
 
   private void publish(
       ManifestCollector collector,
-      ProposalSource source,
+      ProposedFilesSource source,
       PublishOptions options,
       CompletableFuture<FileSetVersion> done) {
     Runnable retry = () -> publish(collector, source, options, done);
     try {
-      FileSetVersionHistory history = checkPublishAllowedOrDefer(retry, done);
+      FileSetVersionHistory history = historyForPublishOrNullIfDeferred(retry, done);
       if (history == null) {
         return;
       }
@@ -139,7 +141,7 @@ final class FileSetPublisher {
           && currentManifest
               .digestIgnoringTimes()
               .equals(contents.loadManifest(manifest).digestIgnoringTimes())
-          && (source == ProposalSource.LIVE_DIRECTORY
+          && (source == ProposedFilesSource.LIVE_DIRECTORY
               || currentManifest
                   .digestIgnoringTimes()
                   .equals(ManifestCodec.digestIgnoringTimes(tree.readManifestOfLiveDirectory())))) {
@@ -147,9 +149,9 @@ final class FileSetPublisher {
       } else {
         ownVersions.recordProposal(history.newestVersionNumber(), manifest, source);
         proposals.add(history.newestVersionNumber(), manifest, source);
-        propose(history, manifest, options, retry, done);
+        proposeNewVersion(history, manifest, options, retry, done);
       }
-    } catch (RefusedException e) {
+    } catch (FileSetRefusedException e) {
       failWithRefusal(e, done);
     } catch (IOException | RuntimeException e) {
       done.completeExceptionally(e);
@@ -163,7 +165,7 @@ final class FileSetPublisher {
   void republishEarlierVersion(long versionNumber, CompletableFuture<FileSetVersion> done) {
     Runnable retry = () -> republishEarlierVersion(versionNumber, done);
     try {
-      FileSetVersionHistory history = checkPublishAllowedOrDefer(retry, done);
+      FileSetVersionHistory history = historyForPublishOrNullIfDeferred(retry, done);
       if (history == null) {
         return;
       }
@@ -198,23 +200,24 @@ final class FileSetPublisher {
                 return named;
               });
       ownVersions.recordProposal(
-          history.newestVersionNumber(), restoredVersion.manifest(), ProposalSource.IMPORTED);
+          history.newestVersionNumber(), restoredVersion.manifest(), ProposedFilesSource.IMPORTED);
       proposals.add(
-          history.newestVersionNumber(), restoredVersion.manifest(), ProposalSource.IMPORTED);
-      propose(
+          history.newestVersionNumber(), restoredVersion.manifest(), ProposedFilesSource.IMPORTED);
+      proposeNewVersion(
           history,
           restoredVersion.manifest(),
           PublishOptions.withoutDryRun("restored from version " + restoredVersion.number()),
           retry,
           done);
-    } catch (RefusedException e) {
+    } catch (FileSetRefusedException e) {
       failWithRefusal(e, done);
     } catch (IOException | RuntimeException e) {
       done.completeExceptionally(e);
     }
   }
 
-  private void failWithRefusal(RefusedException refusal, CompletableFuture<FileSetVersion> done) {
+  private void failWithRefusal(
+      FileSetRefusedException refusal, CompletableFuture<FileSetVersion> done) {
     context.counters().countRefusal(refusal.reason());
     done.completeExceptionally(refusal);
   }
@@ -238,8 +241,8 @@ final class FileSetPublisher {
    * @param retry repeats a deferred request after the rollout
    * @return the file set's version history, or null if the request was deferred
    */
-  private @Nullable FileSetVersionHistory checkPublishAllowedOrDefer(
-      Runnable retry, CompletableFuture<FileSetVersion> done) throws RefusedException {
+  private @Nullable FileSetVersionHistory historyForPublishOrNullIfDeferred(
+      Runnable retry, CompletableFuture<FileSetVersion> done) throws FileSetRefusedException {
     FileSetVersionHistory history = context.table().historyOf(name);
     FileSetVersion open = history.inProgress();
     if (open != null) {
@@ -248,10 +251,10 @@ final class FileSetPublisher {
     }
     String why = publishBlocker.get();
     if (!why.isEmpty()) {
-      throw new RefusedException(RefusalReason.CONFLICT, why);
+      throw new FileSetRefusedException(RefusalReason.CONFLICT, why);
     }
     if (history.currentVersionNumber() != 0 && !hasAppliedCurrentVersion(history)) {
-      throw new RefusedException(
+      throw new FileSetRefusedException(
           RefusalReason.CONFLICT,
           "this member has not applied the current version ("
               + history.currentVersionNumber()
@@ -286,10 +289,10 @@ final class FileSetPublisher {
    */
   private void deferOrRejectPublishRequest(
       FileSetVersion versionInProgress, Runnable retry, CompletableFuture<FileSetVersion> done)
-      throws RefusedException {
+      throws FileSetRefusedException {
     if (!versionInProgress.author().equals(context.self())
         && versionInProgress.number() != tree.liveVersion()) {
-      throw new RefusedException(
+      throw new FileSetRefusedException(
           RefusalReason.CONFLICT,
           versionInProgress.author()
               + " published version "
@@ -299,7 +302,7 @@ final class FileSetPublisher {
     deferred.add(new DeferredRequest(versionInProgress.number(), retry, done));
   }
 
-  private void propose(
+  private void proposeNewVersion(
       FileSetVersionHistory history,
       Hash manifest,
       PublishOptions options,
@@ -341,7 +344,7 @@ final class FileSetPublisher {
       done.completeExceptionally(FileSetContext.unwrapCause(error));
     } else if (next == null) {
       done.completeExceptionally(
-          new RefusedException(
+          new FileSetRefusedException(
               RefusalReason.BOUND,
               "the cluster has reached its limit of "
                   + FileSetVersionTable.MAX_SETS
@@ -349,7 +352,7 @@ final class FileSetPublisher {
     } else if (committed.outcome() == Outcome.CONFLICT) {
       try {
         deferOrRejectPublishRequest(next, retry, done);
-      } catch (RefusedException e) {
+      } catch (FileSetRefusedException e) {
         failWithRefusal(e, done);
       }
     } else {
@@ -365,7 +368,8 @@ final class FileSetPublisher {
     Map.copyOf(awaited)
         .forEach(
             (done, pending) ->
-                completeRequestIfRolloutEnded(history.find(pending.number()), pending, done));
+                completePublishRequestIfRolloutEnded(
+                    history.find(pending.number()), pending, done));
     if (history.inProgress() == null && history.currentVersionNumber() == tree.liveVersion()) {
       List<DeferredRequest> ready = List.copyOf(deferred);
       deferred.clear();
@@ -386,7 +390,7 @@ final class FileSetPublisher {
       DeferredRequest request, @Nullable FileSetVersion precedingVersion) {
     if (precedingVersion != null && precedingVersion.state() == State.BACK) {
       failWithRefusal(
-          new RefusedException(
+          new FileSetRefusedException(
               RefusalReason.CONFLICT,
               "version "
                   + precedingVersion.number()
@@ -399,7 +403,7 @@ final class FileSetPublisher {
     }
   }
 
-  private void completeRequestIfRolloutEnded(
+  private void completePublishRequestIfRolloutEnded(
       @Nullable FileSetVersion version,
       VersionAwaitingRollout pending,
       CompletableFuture<FileSetVersion> done) {

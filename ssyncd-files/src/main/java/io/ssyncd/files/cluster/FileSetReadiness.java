@@ -1,7 +1,7 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.Readiness;
 import java.time.Duration;
@@ -84,7 +84,7 @@ final class FileSetReadiness {
         .filter(member -> !member.self() && member.reachable())
         .flatMap(member -> sets.peerStates().statesOf(member).entrySet().stream())
         .filter(set -> sets.findWorker(set.getKey()) == null && set.getValue().liveVersion() != 0)
-        .filter(set -> set.getValue().settingsDigest().isForAllBalancers())
+        .filter(set -> set.getValue().settingsDigest().isSetConfiguredForAllBalancers())
         .map(Map.Entry::getKey)
         .collect(Collectors.toSet());
   }
@@ -106,16 +106,17 @@ final class FileSetReadiness {
     }
     if (state
         .reloadProgress()
-        .hasVersionAndState(currentVersion, FileSetStepProgress.State.REFUSED)) {
+        .hasVersionAndState(currentVersion, FileSetRolloutStepProgress.State.REFUSED)) {
       return Readiness.notReady("the service failed to reload version " + currentVersion);
     }
-    if (worker.localEditPublisher().refusalReason() == RefusedException.RefusalReason.SHRUNK) {
+    if (worker.localEditPublisher().publishRefusalReason()
+        == FileSetRefusedException.RefusalReason.SHRUNK) {
       return Readiness.notReady("more than half of the files were deleted on this member");
     }
     return state.matchesVersion() || state.digest() == null
         ? Readiness.READY
         : Readiness.notReady(
                 "some local files are not replicated; session replication is not affected")
-            .asIntendedByOperator();
+            .asDeliberateLimitation();
   }
 }

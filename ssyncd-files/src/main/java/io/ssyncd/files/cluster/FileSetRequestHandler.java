@@ -90,7 +90,7 @@ final class FileSetRequestHandler {
   private void respondWithRequestedBlobs(
       String from, FileSet set, FileSetPeerRequest request, CompletableFuture<byte[]> response) {
     try {
-      response.complete(readContents(from, set, request));
+      response.complete(readBlobsIfRequesterHoldsFileSet(from, set, request));
     } catch (IOException | RuntimeException e) {
       response.completeExceptionally(e);
     }
@@ -100,8 +100,8 @@ final class FileSetRequestHandler {
    * Returns the requested file contents, but only to a member that is configured to hold the file
    * set.
    */
-  private byte[] readContents(String requestingMember, FileSet set, FileSetPeerRequest request)
-      throws IOException {
+  private byte[] readBlobsIfRequesterHoldsFileSet(
+      String requestingMember, FileSet set, FileSetPeerRequest request) throws IOException {
     if (FileSetPeerStates.membersHoldingSet(context.link(), set).stream()
         .noneMatch(to -> to.name().equals(requestingMember))) {
       throw new IOException(requestingMember + " is not a member of file set " + set.name());

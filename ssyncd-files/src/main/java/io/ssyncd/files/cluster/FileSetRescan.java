@@ -67,7 +67,7 @@ final class FileSetRescan {
                   + TIMEOUT.toSeconds()
                   + " s"));
     }
-    sets.peerStates().pollAll();
+    sets.peerStates().pollAllReachableBalancers();
     long pause = sets.context().timings().rolloutPollInterval().toMillis();
     return CompletableFuture.runAsync(
             () -> {}, CompletableFuture.delayedExecutor(pause, TimeUnit.MILLISECONDS))

@@ -78,13 +78,13 @@ final class FileSetRolloutPlanner {
     List<String> waiting = new ArrayList<>();
     for (ClusterLink.Member member : awaitedMembers) {
       FileSetMemberState state = states.apply(member, set);
-      FileSetStepProgress progress =
-          state == null ? FileSetStepProgress.NONE : state.preparationProgress();
-      if (progress.hasVersionAndState(staged.number(), FileSetStepProgress.State.REFUSED)) {
+      FileSetRolloutStepProgress progress =
+          state == null ? FileSetRolloutStepProgress.NONE : state.preparationProgress();
+      if (progress.hasVersionAndState(staged.number(), FileSetRolloutStepProgress.State.REFUSED)) {
         return createStateChangeEntry(
             staged, State.DROPPED, member.name() + ": " + progress.reason());
       }
-      if (progress.hasVersionAndState(staged.number(), FileSetStepProgress.State.READY)) {
+      if (progress.hasVersionAndState(staged.number(), FileSetRolloutStepProgress.State.READY)) {
         ready++;
       } else {
         if (progress.version() == staged.number()
@@ -125,9 +125,9 @@ final class FileSetRolloutPlanner {
     int done = 0;
     for (ClusterLink.Member member : reloadOrder) {
       FileSetMemberState state = states.apply(member, set);
-      FileSetStepProgress progress =
-          state == null ? FileSetStepProgress.NONE : state.reloadProgress();
-      if (progress.hasVersionAndState(version.number(), FileSetStepProgress.State.REFUSED)) {
+      FileSetRolloutStepProgress progress =
+          state == null ? FileSetRolloutStepProgress.NONE : state.reloadProgress();
+      if (progress.hasVersionAndState(version.number(), FileSetRolloutStepProgress.State.REFUSED)) {
         return createStateChangeEntry(
             version, State.BACK, member.name() + ": " + progress.reason());
       }
@@ -139,13 +139,13 @@ final class FileSetRolloutPlanner {
         if (state != null
                 && state
                     .preparationProgress()
-                    .hasVersionAndState(version.number(), FileSetStepProgress.State.REFUSED)
+                    .hasVersionAndState(version.number(), FileSetRolloutStepProgress.State.REFUSED)
             || hasElapsed(sinceNanos, nowNanos, timings.prepareTimeout())) {
           continue;
         }
         return null;
       }
-      if (progress.hasVersionAndState(version.number(), FileSetStepProgress.State.READY)) {
+      if (progress.hasVersionAndState(version.number(), FileSetRolloutStepProgress.State.READY)) {
         done++;
         continue;
       }

@@ -37,7 +37,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
 
   /**
    * Returns a digest of the file set's settings, without accessing the disk. Call {@link
-   * #withDirectoryId} to also identify the file set's directory.
+   * #withBootIdAndInodeOf} to also identify the file set's directory.
    */
   static FileSetSettingsDigest of(FileSet set) {
     return new FileSetSettingsDigest(
@@ -47,7 +47,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
                 set.check(),
                 set.reload(),
                 set.auto(),
-                fileFilterPatternsForHashing(set),
+                normalizedExcludeAndOnlyPatterns(set),
                 set.settle(),
                 set.keep())
             .map(value -> value.toString().hashCode())
@@ -60,7 +60,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
    * {@code only}, the patterns stay in their configured order, so that the hash equals that of
    * release 1.0.0. Otherwise they are sorted, because their order has no effect.
    */
-  private static List<?> fileFilterPatternsForHashing(FileSet set) {
+  private static List<?> normalizedExcludeAndOnlyPatterns(FileSet set) {
     return set.only().isEmpty()
         ? set.exclude()
         : List.of(new TreeSet<>(set.exclude()), new TreeSet<>(set.only()));
@@ -71,7 +71,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
    * the host's boot ID and the directory's device and inode, so it reveals whether two members
    * share one directory.
    */
-  FileSetSettingsDigest withDirectoryId(Path path) {
+  FileSetSettingsDigest withBootIdAndInodeOf(Path path) {
     try {
       String host = Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).get(0);
       return new FileSetSettingsDigest(settingHashes, host + Files.getAttribute(path, "fileKey"));
@@ -82,7 +82,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
   }
 
   /** Returns the names of the settings whose values differ on the other member. */
-  List<String> differingKeys(FileSetSettingsDigest other) {
+  List<String> namesOfDifferingSettings(FileSetSettingsDigest other) {
     return IntStream.range(0, KEYS.size())
         .filter(key -> !settingHashes.get(key).equals(other.settingHashes.get(key)))
         .mapToObj(KEYS::get)
@@ -93,7 +93,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
    * Returns whether the setting {@code members} is empty, which means that every balancer should
    * hold the file set.
    */
-  boolean isForAllBalancers() {
+  boolean isSetConfiguredForAllBalancers() {
     return settingHashes.get(KEYS.indexOf("members")) == List.of().toString().hashCode();
   }
 

@@ -64,12 +64,12 @@ final class FileSetStateFile {
    * Returns the last version that contains this member's edits and whose rollout is not yet known
    * to have succeeded, or 0 if there is none.
    */
-  long ownVersionAwaitingSuccessfulRollout() {
+  long versionWithLocalEditsAwaitingRollout() {
     return readLong(UNPROVEN);
   }
 
-  void saveOwnVersionAwaitingSuccessfulRollout(long version) throws IOException {
-    if (version != ownVersionAwaitingSuccessfulRollout()) {
+  void saveVersionWithLocalEditsAwaitingRollout(long version) throws IOException {
+    if (version != versionWithLocalEditsAwaitingRollout()) {
       Properties next = copyProperties();
       next.setProperty(UNPROVEN, Long.toString(version));
       write(next);
@@ -90,8 +90,8 @@ final class FileSetStateFile {
    * Persists the manifest hash of version {@code nextVersion} before it replaces version {@code
    * installedVersion}. The hashes of all other versions are discarded.
    */
-  void saveManifestHashBeforeInstall(long installedVersion, long nextVersion, Hash nextManifestHash)
-      throws IOException {
+  void saveManifestHashOfVersionToInstall(
+      long installedVersion, long nextVersion, Hash nextManifestHash) throws IOException {
     Properties next = copyProperties();
     next.keySet()
         .removeIf(
@@ -105,14 +105,14 @@ final class FileSetStateFile {
    * Returns the file set versions that this member has proposed from its own directory and whose
    * rollout result it has not handled yet, oldest first.
    */
-  List<OwnVersionTracker.Proposal> proposals() {
+  List<LocallyPublishedVersionTracker.VersionProposal> pendingVersionProposals() {
     String[] words = properties.getProperty(PROPOSALS, "").split(" ", -1);
-    List<OwnVersionTracker.Proposal> all = new ArrayList<>();
+    List<LocallyPublishedVersionTracker.VersionProposal> all = new ArrayList<>();
     try {
       for (int at = 0; at + 2 < words.length; at += 3) {
         Hash manifest = new Hash(Bytes.of(HexFormat.of().parseHex(words[at + 2])));
         all.add(
-            new OwnVersionTracker.Proposal(
+            new LocallyPublishedVersionTracker.VersionProposal(
                 Long.parseLong(words[at]), Long.parseLong(words[at + 1]), manifest));
       }
     } catch (IllegalArgumentException e) {
@@ -123,8 +123,9 @@ final class FileSetStateFile {
     return all;
   }
 
-  void saveProposals(List<OwnVersionTracker.Proposal> newProposals) throws IOException {
-    if (!newProposals.equals(proposals())) {
+  void savePendingVersionProposals(
+      List<LocallyPublishedVersionTracker.VersionProposal> newProposals) throws IOException {
+    if (!newProposals.equals(pendingVersionProposals())) {
       Properties next = copyProperties();
       next.setProperty(
           PROPOSALS,
@@ -143,7 +144,7 @@ final class FileSetStateFile {
 
   /**
    * Returns the members that last reported this hash of the {@code exclude} and {@code only}
-   * settings. See {@link FileSelectionGuard}.
+   * settings. See {@link FileSelectionMismatchGuard}.
    */
   Set<String> membersWithSameFileFilters(int fileFilterHash) {
     return properties.stringPropertyNames().stream()

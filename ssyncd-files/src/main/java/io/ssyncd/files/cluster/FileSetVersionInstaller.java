@@ -1,11 +1,11 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
-import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.OverwrittenLocalEdit.Cause;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -28,9 +28,9 @@ final class FileSetVersionInstaller {
   private final FileSetStateFile stateFile;
   private final FileSetContext context;
   private final FileSetContentStore contents;
-  private final RecentVersionProposals proposals;
-  private final OwnVersionTracker ownVersions;
-  private final ReloadState reloadState;
+  private final LocallyProposedVersions proposals;
+  private final LocallyPublishedVersionTracker ownVersions;
+  private final ServiceReloadState reloadState;
   private final VersionInstaller installer;
   private final ServiceReloader reloader;
 
@@ -48,8 +48,8 @@ final class FileSetVersionInstaller {
       LocalTree tree,
       FileSetStateFile stateFile,
       FileSetContext context,
-      RecentVersionProposals proposals,
-      OwnVersionTracker ownVersions,
+      LocallyProposedVersions proposals,
+      LocallyPublishedVersionTracker ownVersions,
       Runnable reportState) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
@@ -58,7 +58,7 @@ final class FileSetVersionInstaller {
     this.contents = context.contents();
     this.proposals = proposals;
     this.ownVersions = ownVersions;
-    this.reloadState = new ReloadState(stateFile);
+    this.reloadState = new ServiceReloadState(stateFile);
     this.installer =
         new VersionInstaller(
             tree, stateFile, context, proposals, ownVersions, reloadState, reportState);
@@ -67,12 +67,12 @@ final class FileSetVersionInstaller {
   }
 
   /** Returns the progress of the newest version that this member had to stage and check. */
-  FileSetStepProgress preparationProgress() {
+  FileSetRolloutStepProgress preparationProgress() {
     return installer.preparationProgress();
   }
 
   /** Returns the progress of the newest version that the local service had to reload. */
-  FileSetStepProgress reloadProgress() {
+  FileSetRolloutStepProgress reloadProgress() {
     return reloadState.progress();
   }
 
@@ -80,7 +80,7 @@ final class FileSetVersionInstaller {
    * Returns why this member cannot install the cluster's current version of the file set, or an
    * empty string if nothing prevents it.
    */
-  String lagReason() {
+  String installBlockedReason() {
     return lagReason;
   }
 
@@ -90,8 +90,8 @@ final class FileSetVersionInstaller {
    *
    * @return false if the permission had already been granted
    */
-  boolean permitServiceReload(long version) {
-    return reloadState.permitReload(version);
+  boolean grantServiceReloadPermission(long version) {
+    return reloadState.grantReloadPermission(version);
   }
 
   /**
@@ -110,7 +110,7 @@ final class FileSetVersionInstaller {
    * retry delay has passed.
    */
   void runNextInstallStep() {
-    installer.repairRollbackCopyIfManifestMissing();
+    installer.repairBlobsIfInstalledManifestMissing();
     FileSetVersion wanted = targetVersion();
     long number = wanted == null ? 0 : wanted.number();
     if (number != 0 && failedVersion == number && System.nanoTime() - retryAtNanos < 0) {
@@ -125,21 +125,21 @@ final class FileSetVersionInstaller {
         prepareInstallAndReloadAsNeeded(wanted);
       }
       installer.discardStagedVersionsExcept(number);
-      ownVersions.handleRolloutOutcomes();
+      ownVersions.backUpRolledBackEditsAndPruneProposals();
       FileSetVersion own =
-          context.table().historyOf(name).find(stateFile.ownVersionAwaitingSuccessfulRollout());
+          context.table().historyOf(name).find(stateFile.versionWithLocalEditsAwaitingRollout());
       if (own != null && own.state() == State.PROVEN) {
-        stateFile.saveOwnVersionAwaitingSuccessfulRollout(0);
+        stateFile.saveVersionWithLocalEditsAwaitingRollout(0);
       }
-      FileSetStepProgress reloaded = reloadState.progress();
+      FileSetRolloutStepProgress reloaded = reloadState.progress();
       if (reloaded.version() != number && reloaded.version() != tree.liveVersion()) {
         // Discard the result of the last service reload. It refers to a version that is neither
         // installed nor about to be installed, such as one that was rolled back.
         reloadState.resetProgressToLastReloadedVersion();
       }
       failedVersion = 0;
-      lagReason = wanted == null ? explainIfNoVersionToRollBackTo() : "";
-    } catch (RefusedException e) {
+      lagReason = wanted == null ? impossibleRollbackMessageOrEmpty() : "";
+    } catch (FileSetRefusedException e) {
       context.counters().countRefusal(e.reason());
       recordFailure(number, context.timings().refusedRetryDelay(), e);
     } catch (IOException e) {
@@ -152,14 +152,14 @@ final class FileSetVersionInstaller {
    * are rebuilt from the live directory.
    */
   void verifyAndRepairInstalledVersionBlobs() {
-    installer.verifyRollbackCopy();
+    installer.verifyAndRepairInstalledVersionBlobs();
   }
 
   /**
    * Returns a problem description if the installed version failed but has no earlier version to
    * roll back to; otherwise an empty string.
    */
-  private String explainIfNoVersionToRollBackTo() {
+  private String impossibleRollbackMessageOrEmpty() {
     FileSetVersion live = context.table().historyOf(name).find(tree.liveVersion());
     return live == null || live.state() != State.BACK
         ? ""
@@ -184,21 +184,21 @@ final class FileSetVersionInstaller {
   private boolean hasPendingWorkForVersion(FileSetVersion targetVersion) {
     return targetVersion.state() == State.STAGED
         ? !preparationProgress()
-            .hasVersionAndState(targetVersion.number(), FileSetStepProgress.State.READY)
+            .hasVersionAndState(targetVersion.number(), FileSetRolloutStepProgress.State.READY)
         : targetVersion.number() != tree.liveVersion() || reloadState.isReloadDue(targetVersion);
   }
 
   private void prepareInstallAndReloadAsNeeded(FileSetVersion targetVersion)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     if (targetVersion.number() != tree.liveVersion()) {
-      installer.prepare(targetVersion);
+      installer.fetchStageAndCheck(targetVersion);
       if (targetVersion.state() == State.STAGED) {
         return;
       }
       installer.installOrReportFailure(targetVersion);
     }
     if (reloadState.isReloadDue(targetVersion)) {
-      reloader.reload(targetVersion);
+      reloader.reloadServiceAndRecordOutcome(targetVersion);
     }
   }
 
@@ -206,8 +206,8 @@ final class FileSetVersionInstaller {
    * Interrupts the given thread, but waits for a running version switch to finish first. Any thread
    * may call this method.
    */
-  void interruptOnceVersionSwitchEnds(Thread thread) {
-    installer.interruptOnceVersionSwitchEnds(thread);
+  void awaitVersionSwitchThenInterrupt(Thread thread) {
+    installer.awaitVersionSwitchThenInterrupt(thread);
   }
 
   /**
@@ -224,17 +224,18 @@ final class FileSetVersionInstaller {
    *
    * @throws IOException if there is no such version, or if the installation fails
    */
-  FileSetVersion restoreLastStoredVersion() throws IOException, RefusedException {
+  FileSetVersion restoreLastGoodVersionFromLocalStore()
+      throws IOException, FileSetRefusedException {
     verifyAndRepairInstalledVersionBlobs();
     List<FileSetVersion> all = new ArrayList<>(context.table().historyOf(name).all());
     Collections.reverse(all);
     for (FileSetVersion each : all) {
       if (each.state() == State.PROVEN && contents.hasManifestAndAllItsBlobs(each.manifest())) {
         installer.discardStagedVersionsExcept(0);
-        installer.prepare(each);
-        proposals.withdrawProposalsFromLiveDirectory();
+        installer.fetchStageAndCheck(each);
+        proposals.markLocalEditProposalsWithdrawn();
         installer.switchTo(each, Cause.LAST_KNOWN);
-        reloader.reload(each);
+        reloader.reloadServiceAndRecordOutcome(each);
         return each;
       }
     }

@@ -1,11 +1,11 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.function.Consumer;
@@ -24,11 +24,11 @@ final class FileSetVersionPreparer {
   private final String name;
   private final LocalTree tree;
   private final FileSetContext context;
-  private final RecentVersionProposals proposals;
+  private final LocallyProposedVersions proposals;
   private final Runnable reportState;
-  private final Consumer<FileSetStepProgress> onAcceptedVersionFailed;
+  private final Consumer<FileSetRolloutStepProgress> onAcceptedVersionFailed;
 
-  private FileSetStepProgress progress = FileSetStepProgress.NONE;
+  private FileSetRolloutStepProgress progress = FileSetRolloutStepProgress.NONE;
   private int writeFailures;
   private long reportedNanos;
 
@@ -45,9 +45,9 @@ final class FileSetVersionPreparer {
   FileSetVersionPreparer(
       LocalTree tree,
       FileSetContext context,
-      RecentVersionProposals proposals,
+      LocallyProposedVersions proposals,
       Runnable reportState,
-      Consumer<FileSetStepProgress> onAcceptedVersionFailed) {
+      Consumer<FileSetRolloutStepProgress> onAcceptedVersionFailed) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.context = context;
@@ -57,16 +57,17 @@ final class FileSetVersionPreparer {
   }
 
   /** Returns the progress of the newest version that this member had to prepare. */
-  FileSetStepProgress progress() {
+  FileSetRolloutStepProgress progress() {
     return progress;
   }
 
   /**
-   * Forgets the staged version, so that the next {@link #prepare} stages its files again. Call this
-   * after every installation attempt, because the attempt moves or may damage the staged files.
+   * Forgets the staged version, so that the next {@link #fetchStageAndCheck} stages its files
+   * again. Call this after every installation attempt, because the attempt moves or may damage the
+   * staged files.
    */
   void forgetStagedVersion() {
-    progress = FileSetStepProgress.NONE;
+    progress = FileSetRolloutStepProgress.NONE;
   }
 
   /**
@@ -76,11 +77,11 @@ final class FileSetVersionPreparer {
    * @param saveRollbackContents receives the new version's manifest, and stores the installed files
    *     that the new version would replace, so that a rollback is possible
    */
-  void prepare(
+  void fetchStageAndCheck(
       FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> saveRollbackContents)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     long number = version.number();
-    if (progress.hasVersionAndState(number, FileSetStepProgress.State.READY)) {
+    if (progress.hasVersionAndState(number, FileSetRolloutStepProgress.State.READY)) {
       return;
     }
     discardStagedVersionOtherThan(number);
@@ -88,8 +89,8 @@ final class FileSetVersionPreparer {
     try {
       if (version.state() == State.STAGED
           && proposals.wasCreatedByWithdrawnProposal(context.table().historyOf(name), version)) {
-        throw new RefusedException(
-            RefusedException.RefusalReason.CONFLICT,
+        throw new FileSetRefusedException(
+            FileSetRefusedException.RefusalReason.CONFLICT,
             "ssyncdctl files restore --last-known cancelled this version before it was"
                 + " installed");
       }
@@ -100,15 +101,15 @@ final class FileSetVersionPreparer {
               .runWithGarbageCollectionSuspended(
                   () -> fetchManifestAndBlobs(version, saveRollbackContents)));
       acceptedVersion = number;
-      progress = FileSetStepProgress.ofCompletedStep(number);
-    } catch (RefusedException e) {
-      progress = FileSetStepProgress.ofRefusedStep(number, FileSetContext.errorMessage(e));
+      progress = FileSetRolloutStepProgress.ofCompletedStep(number);
+    } catch (FileSetRefusedException e) {
+      progress = FileSetRolloutStepProgress.ofRefusedStep(number, FileSetContext.errorMessage(e));
       throw e;
     } catch (IOException e) {
       // Report the version as still in progress rather than refused. The caller retries, because a
       // member that has the file contents may become reachable before the rollout times out.
       progress =
-          FileSetStepProgress.ofWorkInProgress(
+          FileSetRolloutStepProgress.ofWorkInProgress(
               number, progress.completedWorkUnits(), FileSetContext.errorMessage(e));
       throw e;
     }
@@ -116,7 +117,7 @@ final class FileSetVersionPreparer {
 
   private Manifest fetchManifestAndBlobs(
       FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> saveRollbackContents)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     Hash hash = version.manifest();
     FileSetContentStore.LoadedManifest named =
         context.blobFetcher().fetchManifest(name, hash, version.author());
@@ -137,7 +138,7 @@ final class FileSetVersionPreparer {
     // Keep the error text of an earlier failed attempt to prepare this version, so that the leader
     // can report it if the preparation times out.
     progress =
-        FileSetStepProgress.ofWorkInProgress(
+        FileSetRolloutStepProgress.ofWorkInProgress(
             version, completedWorkUnits, progress.version() == version ? progress.reason() : "");
     // Report progress at most once per polling interval of the leader, because each report reads
     // the disk.
@@ -148,10 +149,11 @@ final class FileSetVersionPreparer {
     }
   }
 
-  private void stage(long version, Manifest manifest) throws IOException, RefusedException {
+  private void stage(long version, Manifest manifest) throws IOException, FileSetRefusedException {
     try {
       int fetched = manifest.entries().size() + 1;
-      tree.stage(version, manifest, written -> reportProgress(version, fetched + written));
+      tree.stageAndCheckVersion(
+          version, manifest, written -> reportProgress(version, fetched + written));
       writeFailures = 0;
     } catch (InterruptedIOException e) {
       throw e;
@@ -160,9 +162,9 @@ final class FileSetVersionPreparer {
         writeFailures = 0;
         String why = "the new files cannot be written: " + FileSetContext.errorMessage(e);
         if (acceptedVersion == version) {
-          onAcceptedVersionFailed.accept(FileSetStepProgress.ofRefusedStep(version, why));
+          onAcceptedVersionFailed.accept(FileSetRolloutStepProgress.ofRefusedStep(version, why));
         }
-        throw new RefusedException(RefusedException.RefusalReason.BOUND, why);
+        throw new FileSetRefusedException(FileSetRefusedException.RefusalReason.BOUND, why);
       }
       throw e;
     }
@@ -175,7 +177,7 @@ final class FileSetVersionPreparer {
       if (last != tree.liveVersion()) {
         tree.discardStagedVersion(last);
       }
-      progress = FileSetStepProgress.NONE;
+      progress = FileSetRolloutStepProgress.NONE;
     }
   }
 }

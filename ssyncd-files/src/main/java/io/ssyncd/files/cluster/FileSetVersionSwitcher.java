@@ -1,12 +1,12 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.OverwrittenLocalEdit.Cause;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.concurrent.locks.Lock;
@@ -27,12 +27,12 @@ final class FileSetVersionSwitcher {
   private final FileSetStateFile stateFile;
   private final FileSetContext context;
   private final FileSetContentStore contents;
-  private final RecentVersionProposals proposals;
-  private final OwnVersionTracker ownVersions;
+  private final LocallyProposedVersions proposals;
+  private final LocallyPublishedVersionTracker ownVersions;
 
   /**
-   * Held while a version is being installed. {@link #interruptOnceVersionSwitchEnds} waits for this
-   * lock, so that it never aborts an installation halfway.
+   * Held while a version is being installed. {@link #awaitVersionSwitchThenInterrupt} waits for
+   * this lock, so that it never aborts an installation halfway.
    */
   private final Lock switchLock = new ReentrantLock();
 
@@ -46,8 +46,8 @@ final class FileSetVersionSwitcher {
       LocalTree tree,
       FileSetStateFile stateFile,
       FileSetContext context,
-      RecentVersionProposals proposals,
-      OwnVersionTracker ownVersions) {
+      LocallyProposedVersions proposals,
+      LocallyPublishedVersionTracker ownVersions) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.stateFile = stateFile;
@@ -59,7 +59,7 @@ final class FileSetVersionSwitcher {
 
   /**
    * Replaces the live directory's files with those of a version that is already staged and checked.
-   * A concurrent call of {@link #interruptOnceVersionSwitchEnds} blocks until the switch has
+   * A concurrent call of {@link #awaitVersionSwitchThenInterrupt} blocks until the switch has
    * finished.
    */
   void switchTo(FileSetVersion next, Cause cause) throws IOException {
@@ -78,7 +78,7 @@ final class FileSetVersionSwitcher {
    * Waits until no version is being installed, and then interrupts the given thread. Any thread may
    * call this method.
    */
-  void interruptOnceVersionSwitchEnds(Thread thread) {
+  void awaitVersionSwitchThenInterrupt(Thread thread) {
     switchLock.lock();
     try {
       thread.interrupt();
@@ -93,15 +93,15 @@ final class FileSetVersionSwitcher {
       // the last reloaded version to 0 forces a service reload.
       stateFile.saveReloadedVersion(0);
     }
-    long base = tree.resumeInterruptedInstall();
+    long base = tree.resumeInstallAndGetLastCompleteVersion();
     FileSetVersionHistory versions = context.table().historyOf(name);
-    FileSetVersion own = ownVersions.findOwnVersionBasedOn(versions, base);
+    FileSetVersion own = ownVersions.findVersionPublishedLocallyOnTopOf(versions, base);
     // Local edits are normally found by comparing the directory with the version that this member
     // last published. If that comparison is unreliable, back up all existing files as conflict
     // copies. It is unreliable if that version may no longer be in the cluster's history, or if the
     // directory has no version installed (its disk may have been replaced).
     boolean inDoubt =
-        base == 0 ? own != null : ownVersions.isProposalMissingFromPrunedHistory(versions, base);
+        base == 0 ? own != null : ownVersions.mayHistoryHavePrunedProposalBasedOn(versions, base);
     if (base == 0) {
       own = null;
     }
@@ -109,34 +109,35 @@ final class FileSetVersionSwitcher {
       // This member published a version from its directory but never recorded it as installed.
       // Record it now, because later local edits are based on that version.
       Manifest proposed = context.blobFetcher().fetchManifest(name, own.manifest(), "").manifest();
-      stateFile.saveManifestHashBeforeInstall(base, own.number(), own.manifest());
+      stateFile.saveManifestHashOfVersionToInstall(base, own.number(), own.manifest());
       tree.markPublished(own.number(), proposed);
       base = own.number();
     }
     boolean madeFromLiveDirectory =
-        proposals.wasProposedFromLocalLiveDirectory(versions, next)
+        proposals.wasProposedHereFromLiveDirectory(versions, next)
             || (own != null && own.number() == next.number());
     Manifest manifest = contents.loadManifest(next.manifest()).manifest();
     boolean preserveBase =
-        hasEditsFromIncompleteRollout(versions, base)
-            || wouldRollbackReplaceFileResavedByUser(versions.find(base), manifest);
+        hasLocalEditsPublishedButNotRolledOut(versions, base)
+            || wouldRollbackOverwriteResavedFile(versions.find(base), manifest);
     boolean duplicate =
         next.state() != State.PROVEN
             && !madeFromLiveDirectory
             && wasIncomingChangeAlsoMadeLocally(
-                base, manifest, DuplicateEdits::isIncomingChangeAlreadyMadeLocally);
+                base, manifest, AlreadyPublishedLocalEdits::isIncomingChangeAlreadyMadeLocally);
     if (duplicate && !preserveBase) {
       // The new version contains a change that a user has also made locally. If the version is
       // rolled back, the user's edit must be backed up. Save the version's number before changing
       // any file, so that a crash during the installation cannot lose this information.
-      stateFile.saveOwnVersionAwaitingSuccessfulRollout(next.number());
+      stateFile.saveVersionWithLocalEditsAwaitingRollout(next.number());
     }
-    stateFile.saveManifestHashBeforeInstall(base, next.number(), next.manifest());
+    stateFile.saveManifestHashOfVersionToInstall(base, next.number(), next.manifest());
     boolean savedConflictCopies = false;
-    if (cause.keepsNonConflictingEdits() && madeFromLiveDirectory) {
+    if (cause.mergesNonConflictingLocalEdits() && madeFromLiveDirectory) {
       tree.markPublished(next.number(), manifest);
     } else {
-      Cause actual = preserveBase && cause.keepsNonConflictingEdits() ? Cause.ROLLED_BACK : cause;
+      Cause actual =
+          preserveBase && cause.mergesNonConflictingLocalEdits() ? Cause.ROLLED_BACK : cause;
       savedConflictCopies =
           tree.installVersion(next.number(), manifest, actual, preserveBase || inDoubt);
       Hash prunedManifestHash =
@@ -148,10 +149,10 @@ final class FileSetVersionSwitcher {
     }
     if (next.number() != base) {
       importedVersion =
-          proposals.wasProposedFromOutsideLiveDirectory(versions, next) ? next.number() : 0;
+          proposals.wasProposedHereFromImportedFiles(versions, next) ? next.number() : 0;
     }
-    stateFile.saveOwnVersionAwaitingSuccessfulRollout(
-        duplicate || isOwnVersionWithoutSuccessfulRollout(next) ? next.number() : 0);
+    stateFile.saveVersionWithLocalEditsAwaitingRollout(
+        duplicate || containsLocalEditsNotRolledOut(next) ? next.number() : 0);
     proposals.clear();
     contents.pinManifest(name, "held", next.manifest());
     contents.unpinManifest(name, "read");
@@ -172,13 +173,13 @@ final class FileSetVersionSwitcher {
    * successfully. Before another version is installed, those files must be saved as conflict
    * copies.
    */
-  private boolean hasEditsFromIncompleteRollout(
+  private boolean hasLocalEditsPublishedButNotRolledOut(
       FileSetVersionHistory versions, long installedVersion) {
     FileSetVersion installed = versions.find(installedVersion);
     if (installed == null
         ? installedVersion != 0
-            && stateFile.ownVersionAwaitingSuccessfulRollout() == installedVersion
-        : isOwnVersionWithoutSuccessfulRollout(installed)) {
+            && stateFile.versionWithLocalEditsAwaitingRollout() == installedVersion
+        : containsLocalEditsNotRolledOut(installed)) {
       return true;
     }
     // If an installation was interrupted, the directory may hold files of a version newer than
@@ -190,23 +191,23 @@ final class FileSetVersionSwitcher {
                 each ->
                     each.number() > installedVersion
                         && each.state() == State.BACK
-                        && isOwnVersionWithoutSuccessfulRollout(each));
+                        && containsLocalEditsNotRolledOut(each));
   }
 
-  private boolean isOwnVersionWithoutSuccessfulRollout(FileSetVersion version) {
+  private boolean containsLocalEditsNotRolledOut(FileSetVersion version) {
     return version.state() != State.PROVEN
-        && (stateFile.ownVersionAwaitingSuccessfulRollout() == version.number()
+        && (stateFile.versionWithLocalEditsAwaitingRollout() == version.number()
             || (version.author().equals(context.self()) && version.number() != importedVersion));
   }
 
-  private boolean wouldRollbackReplaceFileResavedByUser(
+  private boolean wouldRollbackOverwriteResavedFile(
       @Nullable FileSetVersion installed, Manifest incomingManifest) throws IOException {
     return installed != null
         && installed.state() == State.BACK
         && wasIncomingChangeAlsoMadeLocally(
             installed.number(),
             incomingManifest,
-            DuplicateEdits::wouldReplaceFileRewrittenWithSameContent);
+            AlreadyPublishedLocalEdits::wouldReplaceFileRewrittenWithSameContent);
   }
 
   /**
@@ -217,20 +218,22 @@ final class FileSetVersionSwitcher {
    * @param detector compares the live directory with the two versions
    */
   private boolean wasIncomingChangeAlsoMadeLocally(
-      long baseVersion, Manifest next, DuplicateEdits.DuplicateEditDetector detector)
+      long baseVersion,
+      Manifest next,
+      AlreadyPublishedLocalEdits.AlreadyPublishedEditDetector detector)
       throws IOException {
     Hash baseManifestHash = baseVersion == 0 ? null : manifestHashOf(baseVersion);
     if (baseManifestHash == null) {
       return baseVersion != 0;
     }
     try {
-      return detector.hasDuplicate(
+      return detector.isSameEditMadeLocally(
           context.blobFetcher().fetchManifest(name, baseManifestHash, "").manifest(),
           tree.readManifestOfLiveDirectory(),
           next);
     } catch (InterruptedIOException e) {
       throw e;
-    } catch (IOException | RefusedException e) {
+    } catch (IOException | FileSetRefusedException e) {
       log.debug("File set {}: cannot compare the directory with version {}.", name, baseVersion, e);
       return true;
     }

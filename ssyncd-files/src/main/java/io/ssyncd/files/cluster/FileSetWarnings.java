@@ -1,14 +1,14 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSet;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
-import io.ssyncd.node.warning.WarningSubjects;
+import io.ssyncd.node.warning.WarningSubjectNames;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -107,7 +107,7 @@ final class FileSetWarnings {
   private static Warning createWarning(WarningCatalogue entry, String set, String text) {
     return entry.createWarning(
         "file set " + set + ": " + text,
-        WarningField.SUBJECT.withValue(WarningSubjects.ofFileSet(set)));
+        WarningField.SUBJECT.withValue(WarningSubjectNames.ofFileSet(set)));
   }
 
   private void addMemberWarnings() {
@@ -127,7 +127,7 @@ final class FileSetWarnings {
         continue;
       }
       FileSetSettingsDigest own = worker.state().settingsDigest();
-      List<String> keys = own.differingKeys(state.settingsDigest());
+      List<String> keys = own.namesOfDifferingSettings(state.settingsDigest());
       if (!member.self() && own.sharesDirectoryWith(state.settingsDigest())) {
         others.put(
             member.name(), "shares one directory with this member, so it holds no separate copy");
@@ -138,7 +138,7 @@ final class FileSetWarnings {
         copies.add(member.name());
         if (state
             .reloadProgress()
-            .hasVersionAndState(current.number(), FileSetStepProgress.State.REFUSED)) {
+            .hasVersionAndState(current.number(), FileSetRolloutStepProgress.State.REFUSED)) {
           addLagWarning(
               member,
               " has the current version, but its service failed to reload: "
@@ -199,11 +199,11 @@ final class FileSetWarnings {
           "the inotify watch limit is reached, so edits are detected late. Raise"
               + " fs.inotify.max_user_watches");
     }
-    List<WithheldPath> withheld = worker.tree().withheldPaths();
+    List<UnpublishablePath> withheld = worker.tree().pathsWithheldFromPublishing();
     if (!withheld.isEmpty()) {
       addWarning(
           WarningCatalogue.FILES_WITHHELD,
-          "some files on this member are not replicated: " + WithheldPath.describe(withheld));
+          "some files on this member are not replicated: " + UnpublishablePath.describe(withheld));
     }
     String unpublished = worker.localEditPublisher().describeUnpublishedEdits();
     if (!worker.scanError().isEmpty()) {
@@ -212,8 +212,8 @@ final class FileSetWarnings {
               ? WarningCatalogue.FILES_SHRUNK
               : WarningCatalogue.FILES_UNPUBLISHED,
           worker.scanError());
-    } else if (worker.localEditPublisher().refusalReason()
-        == RefusedException.RefusalReason.SHRUNK) {
+    } else if (worker.localEditPublisher().publishRefusalReason()
+        == FileSetRefusedException.RefusalReason.SHRUNK) {
       addWarning(WarningCatalogue.FILES_SHRUNK, unpublished);
     } else if (!unpublished.isEmpty()) {
       addWarning(WarningCatalogue.FILES_UNPUBLISHED, unpublished);

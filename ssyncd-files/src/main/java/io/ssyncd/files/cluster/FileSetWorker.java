@@ -1,13 +1,13 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.ScanDepth;
-import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -33,7 +33,7 @@ final class FileSetWorker implements AutoCloseable {
   private static final long SHUTDOWN_TIMEOUT_MS = 10_000;
 
   /**
-   * Limits the time spent on recording the {@link io.ssyncd.files.EditHistory}. The interval
+   * Limits the time spent on recording the {@link io.ssyncd.files.LocalEditHistory}. The interval
    * between two recordings is at least this factor times the duration of the previous recording.
    */
   private static final int OBSERVE_INTERVAL_FACTOR = 5;
@@ -48,7 +48,7 @@ final class FileSetWorker implements AutoCloseable {
   private final LocalEditPublisher edits;
   private final ConflictCopyTracker copies;
   private final FileSetStateFile stateFile;
-  private final FileSelectionGuard selectionGuard;
+  private final FileSelectionMismatchGuard selectionGuard;
   private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
   private final AtomicBoolean wakePending = new AtomicBoolean();
   private final Thread thread;
@@ -75,15 +75,16 @@ final class FileSetWorker implements AutoCloseable {
       LocalTree tree,
       FileSetStateFile stateFile,
       FileSetContext context,
-      FileSelectionGuard selectionGuard) {
+      FileSelectionMismatchGuard selectionGuard) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.context = context;
-    RecentVersionProposals proposals = new RecentVersionProposals(context.self());
-    OwnVersionTracker ownVersions = new OwnVersionTracker(tree, stateFile, context);
+    LocallyProposedVersions proposals = new LocallyProposedVersions(context.self());
+    LocallyPublishedVersionTracker ownVersions =
+        new LocallyPublishedVersionTracker(tree, stateFile, context);
     this.installer =
         new FileSetVersionInstaller(
-            tree, stateFile, context, proposals, ownVersions, this::updateState);
+            tree, stateFile, context, proposals, ownVersions, this::updateStateReportedToPeers);
     this.publishing =
         new FileSetPublisher(
             tree,
@@ -105,7 +106,7 @@ final class FileSetWorker implements AutoCloseable {
     tree.setFileChangeListener(
         () -> {
           changed = true;
-          wake();
+          wakeWorkerThread();
         });
     thread.start();
   }
@@ -124,15 +125,16 @@ final class FileSetWorker implements AutoCloseable {
    * Then updates the state that is reported to other members. Must be called on the file set's
    * thread.
    */
-  FileSetVersion restoreLastStoredVersion() throws IOException, RefusedException {
-    FileSetVersion written = installer.restoreLastStoredVersion();
+  FileSetVersion restoreLastGoodVersionFromLocalStore()
+      throws IOException, FileSetRefusedException {
+    FileSetVersion written = installer.restoreLastGoodVersionFromLocalStore();
     scan(ScanDepth.CHANGED_FILES);
     compareDirectoryWithInstalledVersion();
     if (matchesLiveVersion && digest != null) {
-      edits.publishEditsIfDueOrUpdateWarning(matchesLiveVersion, digest);
+      edits.publishIfDueOrWarnOfUnpublishedEdits(matchesLiveVersion, digest);
     }
-    copies.deleteCopiesContainedInRolledOutVersions();
-    updateState();
+    copies.deleteCopiesMatchingRolledOutVersions();
+    updateStateReportedToPeers();
     return written;
   }
 
@@ -146,7 +148,7 @@ final class FileSetWorker implements AutoCloseable {
         () -> {
           try {
             int count = copies.dismissAllCopies();
-            updateState();
+            updateStateReportedToPeers();
             done.complete(count);
           } catch (IOException | RuntimeException e) {
             done.completeExceptionally(e);
@@ -198,7 +200,7 @@ final class FileSetWorker implements AutoCloseable {
    * burst of file events or replayed log entries would otherwise fill the queue that {@link
    * #trySubmit} limits.
    */
-  void wake() {
+  void wakeWorkerThread() {
     if (!wakePending.getAndSet(true)) {
       execute(() -> wakePending.set(false));
     }
@@ -217,8 +219,8 @@ final class FileSetWorker implements AutoCloseable {
    * blocks.
    */
   void requestReload(long version) {
-    if (installer.permitServiceReload(version)) {
-      wake();
+    if (installer.grantServiceReloadPermission(version)) {
+      wakeWorkerThread();
     }
   }
 
@@ -256,22 +258,22 @@ final class FileSetWorker implements AutoCloseable {
     }
   }
 
-  private boolean isReadyToStopForRestart() {
+  private boolean isWorkerRestartPendingAndIdle() {
     return replacement != null && publishing.isIdle() && tasks.isEmpty();
   }
 
   private void runLoop() {
     long pauseMs = 0;
     execute(this::restoreStateAtStartup);
-    while (!stopRequested && !isReadyToStopForRestart()) {
+    while (!stopRequested && !isWorkerRestartPendingAndIdle()) {
       try {
         Runnable task = tasks.poll(pauseMs, TimeUnit.MILLISECONDS);
         if (task != null) {
           task.run();
         }
-        recordEditHistory();
+        recordContentsOfFilesBeingEdited();
         installer.runNextInstallStep();
-        copies.deleteCopiesContainedInRolledOutVersions();
+        copies.deleteCopiesMatchingRolledOutVersions();
         conflictDirectories = tree.conflictDirectories();
         if (scannedVersion != tree.liveVersion() || tree.isScanDue()) {
           scan(ScanDepth.CHANGED_FILES);
@@ -282,11 +284,11 @@ final class FileSetWorker implements AutoCloseable {
         if (digest != null
             && compared
             && scannedVersion == tree.liveVersion()
-            && tree.isStableEnoughToPublish()) {
-          edits.publishEditsIfDueOrUpdateWarning(matchesLiveVersion, digest);
+            && tree.isUnchangedForSettleTime()) {
+          edits.publishIfDueOrWarnOfUnpublishedEdits(matchesLiveVersion, digest);
         }
         publishing.advancePendingPublishRequests();
-        updateState();
+        updateStateReportedToPeers();
         selectionGuard.saveMembersWithSameFileFilters();
         Duration maxPause =
             compared ? context.timings().pollInterval() : context.timings().retryDelay();
@@ -315,15 +317,15 @@ final class FileSetWorker implements AutoCloseable {
    * has one of the recorded contents, it holds an earlier state of the local file. The local file
    * is then kept, and no conflict is reported.
    */
-  private void recordEditHistory() {
+  private void recordContentsOfFilesBeingEdited() {
     long began = System.nanoTime();
     if (!changed || began - observeNanos < 0) {
       return;
     }
     changed = false;
     try {
-      tree.recordEditHistory();
-    } catch (IOException | RefusedException e) {
+      tree.recordLocalEditsInHistory();
+    } catch (IOException | FileSetRefusedException e) {
       log.debug(
           "File set {}: cannot read the files while they are changing. If the error persists, the"
               + " next scan reports it.",
@@ -346,7 +348,7 @@ final class FileSetWorker implements AutoCloseable {
     digest = null;
     matchesLiveVersion = false;
     compared = false;
-    settingsDigest = settingsDigest.withDirectoryId(tree.fileSetConfig().path());
+    settingsDigest = settingsDigest.withBootIdAndInodeOf(tree.fileSetConfig().path());
     try {
       Manifest seen = tree.scan(depth);
       context.counters().add("scans", 1);
@@ -359,10 +361,10 @@ final class FileSetWorker implements AutoCloseable {
       digest = ManifestCodec.digestIgnoringTimes(seen);
       lastScanError = "";
       directoryMissing = false;
-    } catch (IOException | RefusedException e) {
+    } catch (IOException | FileSetRefusedException e) {
       directoryMissing =
-          e instanceof RefusedException refusal
-              && refusal.reason() == RefusedException.RefusalReason.SHRUNK;
+          e instanceof FileSetRefusedException refusal
+              && refusal.reason() == FileSetRefusedException.RefusalReason.SHRUNK;
       lastScanError =
           (e instanceof IOException || directoryMissing
                   ? "the files cannot be read: "
@@ -415,7 +417,7 @@ final class FileSetWorker implements AutoCloseable {
         null,
         null,
         0,
-        FileSetStepProgress.NONE,
+        FileSetRolloutStepProgress.NONE,
         installer.reloadProgress(),
         settingsDigest,
         FileSetLogEntry.truncate(lastScanError),
@@ -423,15 +425,18 @@ final class FileSetWorker implements AutoCloseable {
         "");
   }
 
-  private void updateState() {
-    state = buildState();
+  private void updateStateReportedToPeers() {
+    state = buildStateReportedToPeers();
   }
 
-  private FileSetMemberState buildState() {
-    String text = installer.lagReason().isEmpty() ? lastScanError : installer.lagReason();
-    List<WithheldPath> withheld = tree.withheldPaths();
+  private FileSetMemberState buildStateReportedToPeers() {
+    String text =
+        installer.installBlockedReason().isEmpty()
+            ? lastScanError
+            : installer.installBlockedReason();
+    List<UnpublishablePath> withheld = tree.pathsWithheldFromPublishing();
     if (text.isEmpty() && edits.describeUnpublishedEdits().isEmpty() && !withheld.isEmpty()) {
-      text = FileSetMemberState.WITHHELD_PREFIX + WithheldPath.describe(withheld);
+      text = FileSetMemberState.WITHHELD_PREFIX + UnpublishablePath.describe(withheld);
     }
     return new FileSetMemberState(
         tree.liveVersion(),
@@ -444,7 +449,7 @@ final class FileSetWorker implements AutoCloseable {
         settingsDigest,
         FileSetLogEntry.truncate(text.isEmpty() ? edits.describeUnpublishedEdits() : text),
         copies.report(),
-        FileSetLogEntry.truncate(WithheldPath.describe(withheld)));
+        FileSetLogEntry.truncate(UnpublishablePath.describe(withheld)));
   }
 
   /**
@@ -453,7 +458,7 @@ final class FileSetWorker implements AutoCloseable {
    */
   void requestStop() {
     stopRequested = true;
-    installer.interruptOnceVersionSwitchEnds(thread);
+    installer.awaitVersionSwitchThenInterrupt(thread);
   }
 
   /** Signals the file set's thread to exit, and waits up to 10 seconds for it. */

@@ -1,11 +1,11 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
-import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.RefusalReason;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Handles this host's unpublished edits to a file set. They are published if the set has automatic
  * publishing, and reported as a warning otherwise. Runs on the file set's thread; only {@link
- * #describeUnpublishedEdits} and {@link #refusalReason} may be called from other threads.
+ * #describeUnpublishedEdits} and {@link #publishRefusalReason} may be called from other threads.
  */
 final class LocalEditPublisher {
   /**
@@ -47,7 +47,7 @@ final class LocalEditPublisher {
   }
 
   /** Returns why this host refused to publish its edits, or null if it did not refuse. */
-  @Nullable RefusalReason refusalReason() {
+  @Nullable RefusalReason publishRefusalReason() {
     return reason;
   }
 
@@ -57,7 +57,7 @@ final class LocalEditPublisher {
    * @param matchesLiveVersion whether the directory matches the installed version
    * @param directoryDigest the directory's current digest
    */
-  void publishEditsIfDueOrUpdateWarning(boolean matchesLiveVersion, Hash directoryDigest) {
+  void publishIfDueOrWarnOfUnpublishedEdits(boolean matchesLiveVersion, Hash directoryDigest) {
     FileSetVersionHistory now = context.table().historyOf(tree.fileSetConfig().name());
     if (matchesLiveVersion
         || now.current() == null
@@ -96,7 +96,7 @@ final class LocalEditPublisher {
       return;
     }
     retryAtNanos = System.nanoTime() + context.timings().retryDelay().toNanos();
-    if (error instanceof RefusedException refusal) {
+    if (error instanceof FileSetRefusedException refusal) {
       reason = refusal.reason();
     }
     if (version != null || reason != null && !TRANSIENT_REASONS.contains(reason)) {

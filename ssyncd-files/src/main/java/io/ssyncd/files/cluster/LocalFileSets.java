@@ -80,7 +80,7 @@ final class LocalFileSets implements AutoCloseable {
         treeFactory.apply(set),
         stateFile,
         shared,
-        new FileSelectionGuard(set, shared.link(), peers, stateFile));
+        new FileSelectionMismatchGuard(set, shared.link(), peers, stateFile));
   }
 
   /**
@@ -147,10 +147,10 @@ final class LocalFileSets implements AutoCloseable {
   }
 
   /** Wakes a file set's thread after a version was added or changed state. Never blocks. */
-  void onVersionsChanged(String fileSetName) {
+  void onVersionHistoryChanged(String fileSetName) {
     FileSetWorker set = sets.get(fileSetName);
     if (set != null) {
-      set.wake();
+      set.wakeWorkerThread();
     }
   }
 

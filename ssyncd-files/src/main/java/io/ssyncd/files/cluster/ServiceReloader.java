@@ -1,13 +1,13 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.DisplacedEdit.Cause;
 import io.ssyncd.files.EditsRefusedException;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.ManifestCodec;
-import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.OverwrittenLocalEdit.Cause;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -27,7 +27,7 @@ final class ServiceReloader {
   private final FileSetContext context;
   private final FileSetContentStore contents;
   private final VersionInstaller installer;
-  private final ReloadState reloadState;
+  private final ServiceReloadState reloadState;
   private final Runnable publishState;
 
   /** The version whose reload is blocked by local edits, or 0 if there is none. */
@@ -46,7 +46,7 @@ final class ServiceReloader {
       FileSetStateFile stateFile,
       FileSetContext context,
       VersionInstaller installer,
-      ReloadState reloadState,
+      ServiceReloadState reloadState,
       Runnable publishState) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
@@ -59,24 +59,25 @@ final class ServiceReloader {
   }
 
   /** Reloads the service and records the outcome. The version must already be live. */
-  void reload(FileSetVersion current) throws IOException, RefusedException {
+  void reloadServiceAndRecordOutcome(FileSetVersion current)
+      throws IOException, FileSetRefusedException {
     long number = current.number();
     boolean retry =
-        reloadState.progress().hasVersionAndState(number, FileSetStepProgress.State.REFUSED);
-    reloadState.setProgress(FileSetStepProgress.ofWorkInProgress(number, 0, ""));
+        reloadState.progress().hasVersionAndState(number, FileSetRolloutStepProgress.State.REFUSED);
+    reloadState.setProgress(FileSetRolloutStepProgress.ofWorkInProgress(number, 0, ""));
     publishState.run();
     // Save 0 (unknown) as the service's loaded version before reloading. If the reload fails or is
     // interrupted, the state file then does not name a version that the service may no longer have.
     stateFile.saveReloadedVersion(0);
     try {
-      reloadKeepingLocalEditsIfPossible(current, retry);
-    } catch (RefusedException e) {
+      reloadServiceKeepingEditsIfPossible(current, retry);
+    } catch (FileSetRefusedException e) {
       reloadState.setProgress(
-          FileSetStepProgress.ofRefusedStep(number, FileSetContext.errorMessage(e)));
+          FileSetRolloutStepProgress.ofRefusedStep(number, FileSetContext.errorMessage(e)));
       throw e;
     }
     stateFile.saveReloadedVersion(number);
-    reloadState.setProgress(FileSetStepProgress.ofCompletedStep(number));
+    reloadState.setProgress(FileSetRolloutStepProgress.ofCompletedStep(number));
   }
 
   /**
@@ -91,10 +92,11 @@ final class ServiceReloader {
    * @param earlierAttemptFailed whether this call is a retry. A retry does not move edits after a
    *     failed reload, because they may be an operator's repair.
    */
-  private void reloadKeepingLocalEditsIfPossible(
-      FileSetVersion current, boolean earlierAttemptFailed) throws IOException, RefusedException {
+  private void reloadServiceKeepingEditsIfPossible(
+      FileSetVersion current, boolean earlierAttemptFailed)
+      throws IOException, FileSetRefusedException {
     try {
-      tree.reloadService();
+      tree.runReloadCommand();
     } catch (EditsRefusedException e) {
       if (blockedVersion != current.number()) {
         blockedVersion = current.number();
@@ -104,12 +106,12 @@ final class ServiceReloader {
       // them to conflict copies. Wait at most a quarter of the reload timeout, because the leader
       // rolls the version back when the full timeout expires.
       long timeoutNanos = context.timings().reloadTimeout().toNanos() / 4;
-      if ((e.isFileStillBeingWritten() || !tree.isStableEnoughToPublish())
+      if ((e.isFileStillBeingWritten() || !tree.isUnchangedForSettleTime())
           && System.nanoTime() - blockedSinceNanos < timeoutNanos) {
         throw e;
       }
       moveEditsToConflictCopiesAndReload(current, Cause.CHECK_FAILED, e);
-    } catch (RefusedException e) {
+    } catch (FileSetRefusedException e) {
       if (earlierAttemptFailed
           || current.state() != State.PROVEN
           || Thread.currentThread().isInterrupted()
@@ -127,22 +129,23 @@ final class ServiceReloader {
   private @Nullable Hash liveDirectoryDigestOrNull() throws IOException {
     try {
       return ManifestCodec.digestIgnoringTimes(tree.readManifestOfLiveDirectory());
-    } catch (RefusedException e) {
+    } catch (FileSetRefusedException e) {
       // The directory has no digest, because it contains a file that is not allowed in a version.
       return null;
     }
   }
 
   private void moveEditsToConflictCopiesAndReload(
-      FileSetVersion current, Cause cause, Exception failure) throws IOException, RefusedException {
+      FileSetVersion current, Cause cause, Exception failure)
+      throws IOException, FileSetRefusedException {
     log.warn(
         "File set {}: the service failed to reload version {} together with the local edits, so the"
             + " edits are moved to conflict copies: {}",
         name,
         current.number(),
         FileSetContext.errorMessage(failure));
-    installer.prepare(current);
+    installer.fetchStageAndCheck(current);
     installer.switchTo(current, cause);
-    tree.reloadService();
+    tree.runReloadCommand();
   }
 }

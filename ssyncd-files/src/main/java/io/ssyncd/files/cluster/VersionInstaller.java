@@ -1,10 +1,10 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
-import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.OverwrittenLocalEdit.Cause;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import org.jspecify.annotations.Nullable;
@@ -25,9 +25,9 @@ final class VersionInstaller {
   private final String name;
   private final LocalTree tree;
   private final FileSetContext context;
-  private final RecentVersionProposals proposals;
-  private final ReloadState reloadState;
-  private final RollbackBlobRepair rollbackCopy;
+  private final LocallyProposedVersions proposals;
+  private final ServiceReloadState reloadState;
+  private final InstalledVersionBlobRepairer rollbackCopy;
   private final FileSetVersionPreparer preparation;
   private final FileSetVersionSwitcher versionSwitch;
 
@@ -42,9 +42,9 @@ final class VersionInstaller {
       LocalTree tree,
       FileSetStateFile stateFile,
       FileSetContext context,
-      RecentVersionProposals proposals,
-      OwnVersionTracker ownVersions,
-      ReloadState reloadState,
+      LocallyProposedVersions proposals,
+      LocallyPublishedVersionTracker ownVersions,
+      ServiceReloadState reloadState,
       Runnable publishState) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
@@ -52,7 +52,8 @@ final class VersionInstaller {
     this.proposals = proposals;
     this.reloadState = reloadState;
     this.rollbackCopy =
-        new RollbackBlobRepair(tree, context.contents(), context.timings().refusedRetryDelay());
+        new InstalledVersionBlobRepairer(
+            tree, context.contents(), context.timings().refusedRetryDelay());
     this.preparation =
         new FileSetVersionPreparer(
             tree, context, proposals, publishState, reloadState::setProgress);
@@ -61,13 +62,13 @@ final class VersionInstaller {
   }
 
   /** Returns the progress of the newest version that this member had to stage and check. */
-  FileSetStepProgress preparationProgress() {
+  FileSetRolloutStepProgress preparationProgress() {
     return preparation.progress();
   }
 
   /** Fetches, stages and checks a version without changing the live files. */
-  void prepare(FileSetVersion version) throws IOException, RefusedException {
-    preparation.prepare(
+  void fetchStageAndCheck(FileSetVersion version) throws IOException, FileSetRefusedException {
+    preparation.fetchStageAndCheck(
         version,
         next ->
             rollbackCopy.verifyAndRepair(
@@ -86,7 +87,7 @@ final class VersionInstaller {
   void installOrReportFailure(FileSetVersion next) throws IOException {
     try {
       boolean replaces =
-          proposals.wasProposedFromOutsideLiveDirectory(context.table().historyOf(name), next);
+          proposals.wasProposedHereFromImportedFiles(context.table().historyOf(name), next);
       switchTo(next, replaces ? Cause.REPLACED : Cause.CONFLICT);
       switchFailures = 0;
     } catch (InterruptedIOException e) {
@@ -97,7 +98,7 @@ final class VersionInstaller {
       preparation.forgetStagedVersion();
       if (++switchFailures >= MAX_SWITCH_FAILURES) {
         String why = "the new files cannot be moved into place: " + FileSetContext.errorMessage(e);
-        reloadState.setProgress(FileSetStepProgress.ofRefusedStep(next.number(), why));
+        reloadState.setProgress(FileSetRolloutStepProgress.ofRefusedStep(next.number(), why));
         switchFailures = 0;
       }
       throw e;
@@ -120,7 +121,7 @@ final class VersionInstaller {
    * Rebuilds the stored copy of the installed version, which a rollback needs, if that version's
    * manifest is missing from the blob store. Testing for the manifest is cheap.
    */
-  void repairRollbackCopyIfManifestMissing() {
+  void repairBlobsIfInstalledManifestMissing() {
     rollbackCopy.repairIfManifestMissing(installedManifestHash());
   }
 
@@ -128,7 +129,7 @@ final class VersionInstaller {
    * Verifies the blob store's copy of the installed version, which a rollback needs. Damaged parts
    * are rebuilt from the live directory.
    */
-  void verifyRollbackCopy() {
+  void verifyAndRepairInstalledVersionBlobs() {
     rollbackCopy.verifyAndRepair(installedManifestHash(), hash -> true);
   }
 
@@ -136,8 +137,8 @@ final class VersionInstaller {
    * Waits until no version is being installed, and then interrupts the given thread. Any thread may
    * call this method.
    */
-  void interruptOnceVersionSwitchEnds(Thread thread) {
-    versionSwitch.interruptOnceVersionSwitchEnds(thread);
+  void awaitVersionSwitchThenInterrupt(Thread thread) {
+    versionSwitch.awaitVersionSwitchThenInterrupt(thread);
   }
 
   /**

@@ -142,7 +142,7 @@ final class BlobFileIndex {
    * Writes a new file with mode 0600. The file appears under its name only if it was written
    * completely.
    */
-  void add(String name, BlobWriter writer) throws IOException {
+  void writeBlobFileAtomically(String name, BlobWriter writer) throws IOException {
     Path next = nextTempFile();
     try {
       try (FileChannel to = OwnFiles.create(next)) {
@@ -192,7 +192,7 @@ final class BlobFileIndex {
    * <p>Blob files that were not indexed yet are added to the index, but are not returned until the
    * next call. Their blobs may be in use, but too new to appear in {@code referenced}.
    */
-  synchronized List<Path> dropUnreferencedBlobsAndListFilesToCompact(Collection<Hash> referenced)
+  synchronized List<Path> pruneIndexAndListFilesToCompact(Collection<Hash> referenced)
       throws IOException {
     deleteStaleTempFiles();
     loadIndexOnce();
@@ -234,7 +234,7 @@ final class BlobFileIndex {
   }
 
   private void addDurably(BlobPack pack) throws IOException {
-    add(
+    writeBlobFileAtomically(
         pack.fileName(),
         to -> {
           pack.write(to);

@@ -1,12 +1,12 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.DisplacedEdit;
-import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.OverwrittenLocalEdit;
+import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.RevertedLocalChanges;
 import io.ssyncd.files.TreeEntry;
-import io.ssyncd.files.TreeRules;
-import io.ssyncd.files.UndoneChanges;
 import java.io.IOException;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.DirectoryStream;
@@ -37,13 +37,13 @@ final class ConflictCopies {
    * The limit on conflict copies (saved local edits) that no operator has dismissed. At this limit,
    * the member rejects file set changes that could create more copies.
    */
-  static final int MAX_COPIES = 2 * TreeRules.MAX_FILES;
+  static final int MAX_COPIES = 2 * FileSetContentRules.MAX_FILES;
 
   /**
    * When the undismissed conflict copies reach this total size, a member rejects changes that could
    * add more.
    */
-  static final long MAX_BYTES = 10 * TreeRules.MAX_TOTAL_BYTES;
+  static final long MAX_BYTES = 10 * FileSetContentRules.MAX_TOTAL_BYTES;
 
   private static final int MAX_NAME_BYTES = 255;
 
@@ -55,7 +55,7 @@ final class ConflictCopies {
   private final ConflictCopyIndex records;
 
   ConflictCopies(Path root, DiskWriteObserver writeObserver) {
-    Path own = root.resolve(TreeRules.METADATA_DIRECTORY);
+    Path own = root.resolve(FileSetContentRules.METADATA_DIRECTORY);
     this.root = root;
     this.copiesDirectory = own.resolve("aside");
     this.writeObserver = writeObserver;
@@ -64,8 +64,8 @@ final class ConflictCopies {
 
   /**
    * Saves a file as a conflict copy by creating a hard link, so that the live path stays readable
-   * and late writes reach the copy. The caller must call {@link #sync} before it replaces or
-   * deletes the live file.
+   * and late writes reach the copy. The caller must call {@link #syncCopiesAndIndexToDisk} before
+   * it replaces or deletes the live file.
    */
   void saveByHardLink(Path file, String path, Cause cause, long previousVersion, long version)
       throws IOException {
@@ -75,7 +75,8 @@ final class ConflictCopies {
       Path unused = Files.createLink(to, file);
     }
     records.add(
-        new DisplacedEdit(path, root.relativize(to).toString(), cause, previousVersion, version));
+        new OverwrittenLocalEdit(
+            path, root.relativize(to).toString(), cause, previousVersion, version));
   }
 
   /**
@@ -86,36 +87,39 @@ final class ConflictCopies {
       throws IOException {
     Path to = chooseCopyPath(file, path, version);
     records.add(
-        new DisplacedEdit(path, root.relativize(to).toString(), cause, previousVersion, version));
-    sync();
+        new OverwrittenLocalEdit(
+            path, root.relativize(to).toString(), cause, previousVersion, version));
+    syncCopiesAndIndexToDisk();
     writeObserver.beforeWrite("move away " + path);
     Files.move(file, to, StandardCopyOption.ATOMIC_MOVE);
   }
 
   /**
    * Records overwritten changes that have no content to save, such as deletions and mode changes
-   * (see {@link UndoneChanges#findRevertedChanges}). The caller must call {@link #sync} afterwards.
+   * (see {@link RevertedLocalChanges#findRevertedChanges}). The caller must call {@link
+   * #syncCopiesAndIndexToDisk} afterwards.
    */
   void recordUndoneDeletionsAndMetadataChanges(
       Map<String, String> editedStateByPath, Cause cause, long previousVersion, long version)
       throws IOException {
     for (Map.Entry<String, String> each : editedStateByPath.entrySet()) {
       records.add(
-          new DisplacedEdit(each.getKey(), "", cause, previousVersion, version, each.getValue()));
+          new OverwrittenLocalEdit(
+              each.getKey(), "", cause, previousVersion, version, each.getValue()));
     }
   }
 
   /**
-   * Returns a text with the file's owner and mode, or {@link UndoneChanges#DELETED} if the file
-   * does not exist. The format is that of {@link UndoneChanges#describeOwnerAndMode}.
+   * Returns a text with the file's owner and mode, or {@link RevertedLocalChanges#DELETED} if the
+   * file does not exist. The format is that of {@link RevertedLocalChanges#describeOwnerAndMode}.
    */
   static String describeOwnerAndMode(Path file) throws IOException {
     if (!Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
-      return UndoneChanges.DELETED;
+      return RevertedLocalChanges.DELETED;
     }
     PosixFileAttributes attributes =
         Files.readAttributes(file, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
-    return UndoneChanges.describeOwnerAndMode(
+    return RevertedLocalChanges.describeOwnerAndMode(
         attributes.isSymbolicLink(),
         FileStat.of(file).permissions(),
         attributes.owner().getName(),
@@ -129,7 +133,7 @@ final class ConflictCopies {
   Set<String> pathsSavedAsConflictCopies(Map<String, TreeEntry> versionEntriesByPath)
       throws IOException {
     Set<String> paths = new HashSet<>();
-    for (DisplacedEdit each : records.listConflicts()) {
+    for (OverwrittenLocalEdit each : records.listConflicts()) {
       TreeEntry entry = versionEntriesByPath.get(each.path());
       Path copy = root.resolve(each.conflictCopyPath());
       if (entry != null && existsInCopiesDirectory(copy) && hasSameContentAsEntry(copy, entry)) {
@@ -140,7 +144,7 @@ final class ConflictCopies {
   }
 
   /** Syncs the conflict copies and the index that lists them to disk. */
-  void sync() throws IOException {
+  void syncCopiesAndIndexToDisk() throws IOException {
     records.sync();
   }
 
@@ -185,13 +189,13 @@ final class ConflictCopies {
   }
 
   /** Returns the undismissed copies, the oldest first. */
-  List<DisplacedEdit> listUndismissedConflicts() throws IOException {
+  List<OverwrittenLocalEdit> listUndismissedConflicts() throws IOException {
     return records.listConflicts();
   }
 
   /**
    * Removes all conflict copies (backups of overwritten local edits) from the list that operators
-   * are warned about. The copies stay on disk until {@link #prune} deletes them.
+   * are warned about. The copies stay on disk until {@link #deleteOldDismissedCopies} deletes them.
    */
   void dismissAllCopies() throws IOException {
     records.remove(records.listConflicts());
@@ -208,14 +212,14 @@ final class ConflictCopies {
   boolean clearConflictsResolvedByVersion(long version, Manifest rolledOutManifest)
       throws IOException {
     Map<String, TreeEntry> entries = rolledOutManifest.byPath();
-    List<DisplacedEdit> redundant = new ArrayList<>();
-    List<DisplacedEdit> redone = new ArrayList<>();
+    List<OverwrittenLocalEdit> redundant = new ArrayList<>();
+    List<OverwrittenLocalEdit> redone = new ArrayList<>();
     boolean complete = true;
-    for (DisplacedEdit each : records.listConflicts()) {
+    for (OverwrittenLocalEdit each : records.listConflicts()) {
       TreeEntry entry = entries.get(each.path());
       if (!each.hasCopy()
           && version >= each.previousVersion()
-          && each.undoneOwnerAndMode().equals(UndoneChanges.describeOwnerAndMode(entry))) {
+          && each.undoneOwnerAndMode().equals(RevertedLocalChanges.describeOwnerAndMode(entry))) {
         // An installation undid a local deletion, owner change or mode change, and this index entry
         // reports that. The rolled-out version now contains the change. Keep the entry until the
         // live file has the change too, because publishing that file could undo it again.
@@ -237,7 +241,7 @@ final class ConflictCopies {
     }
     records.remove(redone);
     records.remove(redundant);
-    for (DisplacedEdit each : redundant) {
+    for (OverwrittenLocalEdit each : redundant) {
       log.info(
           "Deleting the conflict copy of {}, because version {} now contains the same edit.",
           each.path(),
@@ -282,16 +286,16 @@ final class ConflictCopies {
    * size limit. Only copies that no operator has dismissed count. Such copies are never deleted to
    * make space.
    */
-  void requireCopyCountAndSizeBelowLimits() throws IOException, RefusedException {
-    List<DisplacedEdit> copies = records.listConflicts();
+  void requireCopyCountAndSizeBelowLimits() throws IOException, FileSetRefusedException {
+    List<OverwrittenLocalEdit> copies = records.listConflicts();
     long bytes =
         copies.stream()
-            .filter(DisplacedEdit::hasCopy)
+            .filter(OverwrittenLocalEdit::hasCopy)
             .mapToLong(each -> root.resolve(each.conflictCopyPath()).toFile().length())
             .sum();
     if (copies.size() >= MAX_COPIES || bytes >= MAX_BYTES) {
-      throw new RefusedException(
-          RefusedException.RefusalReason.BOUND,
+      throw new FileSetRefusedException(
+          FileSetRefusedException.RefusalReason.BOUND,
           "this member has reached its limit for conflict copies ("
               + copies.size()
               + " copies, "
@@ -328,7 +332,7 @@ final class ConflictCopies {
    * directory with a copy that no operator has dismissed yet, plus the newest {@code
    * maxDirectories} other directories.
    */
-  void prune(int dismissedDirectoriesToKeep) throws IOException {
+  void deleteOldDismissedCopies(int dismissedDirectoriesToKeep) throws IOException {
     Set<Long> reported = new HashSet<>();
     records.listConflicts().forEach(each -> reported.add(each.overwritingVersion()));
     List<Path> found =

@@ -1,6 +1,6 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.DisplacedEdit;
+import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.log.file.AtomicFile;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The list is stored in {@code PATH/.ssyncd/displaced}, and survives in memory if that file is
  * deleted while the daemon runs. The file holds a count, followed by the fields of each {@link
- * DisplacedEdit}:
+ * OverwrittenLocalEdit}:
  *
  * <pre>
  * n i32, each: path | copy | cause | base i64 | version i64 | undone
@@ -36,7 +36,7 @@ final class ConflictCopyIndex {
 
   private final Path file;
   private final DiskWriteObserver writeObserver;
-  private final Map<String, DisplacedEdit> byCopy = new LinkedHashMap<>();
+  private final Map<String, OverwrittenLocalEdit> byCopy = new LinkedHashMap<>();
   private @Nullable FileStat loadedStat;
   private boolean dirty;
 
@@ -46,7 +46,7 @@ final class ConflictCopyIndex {
   }
 
   /** Returns the records, the oldest first. */
-  List<DisplacedEdit> listConflicts() throws IOException {
+  List<OverwrittenLocalEdit> listConflicts() throws IOException {
     reloadIfFileChanged();
     return List.copyOf(byCopy.values());
   }
@@ -55,21 +55,21 @@ final class ConflictCopyIndex {
    * Adds an overwritten local edit to the index, unless it is already listed. The addition is
    * durable only after {@link #sync}.
    */
-  void add(DisplacedEdit edit) throws IOException {
+  void add(OverwrittenLocalEdit edit) throws IOException {
     reloadIfFileChanged();
     dirty |= byCopy.putIfAbsent(deduplicationKey(edit), edit) == null;
   }
 
-  private static String deduplicationKey(DisplacedEdit edit) {
+  private static String deduplicationKey(OverwrittenLocalEdit edit) {
     return edit.hasCopy()
         ? edit.conflictCopyPath()
         : edit.path() + '\0' + edit.undoneOwnerAndMode();
   }
 
   /** Removes records durably. The list is unchanged if the write fails. */
-  void remove(Collection<DisplacedEdit> records) throws IOException {
+  void remove(Collection<OverwrittenLocalEdit> records) throws IOException {
     reloadIfFileChanged();
-    Map<String, DisplacedEdit> rest = new LinkedHashMap<>(byCopy);
+    Map<String, OverwrittenLocalEdit> rest = new LinkedHashMap<>(byCopy);
     records.forEach(record -> rest.remove(deduplicationKey(record)));
     if (rest.size() < byCopy.size()) {
       write(rest.values());
@@ -88,11 +88,11 @@ final class ConflictCopyIndex {
     }
   }
 
-  private void write(Collection<DisplacedEdit> records) throws IOException {
+  private void write(Collection<OverwrittenLocalEdit> records) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream out = new DataOutputStream(bytes)) {
       out.writeInt(records.size());
-      for (DisplacedEdit record : records) {
+      for (OverwrittenLocalEdit record : records) {
         out.writeUTF(record.path());
         out.writeUTF(record.conflictCopyPath());
         out.writeUTF(record.cause().name());
@@ -129,11 +129,11 @@ final class ConflictCopyIndex {
     loadedStat = now;
     try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes))) {
       for (int left = in.readInt(); left > 0; left--) {
-        DisplacedEdit record =
-            new DisplacedEdit(
+        OverwrittenLocalEdit record =
+            new OverwrittenLocalEdit(
                 in.readUTF(),
                 in.readUTF(),
-                DisplacedEdit.Cause.valueOf(in.readUTF()),
+                OverwrittenLocalEdit.Cause.valueOf(in.readUTF()),
                 in.readLong(),
                 in.readLong(),
                 in.readUTF());

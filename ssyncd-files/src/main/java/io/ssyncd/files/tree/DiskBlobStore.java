@@ -1,10 +1,10 @@
 package io.ssyncd.files.tree;
 
 import io.ssyncd.files.BlobStore;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.log.OwnFiles;
 import java.io.ByteArrayInputStream;
@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
 public final class DiskBlobStore implements BlobStore {
   private static final Logger log = LoggerFactory.getLogger(DiskBlobStore.class);
 
-  final BackgroundThrottle throttle = new BackgroundThrottle();
+  final BulkFileWorkThrottle throttle = new BulkFileWorkThrottle();
   private final Path directory;
   private final BlobFileIndex files;
   private final long minFreeBytes;
@@ -61,7 +61,7 @@ public final class DiskBlobStore implements BlobStore {
   }
 
   @Override
-  public void setThrottlingCondition(BooleanSupplier traffic) {
+  public void throttleCpuAndDiskWhile(BooleanSupplier traffic) {
     throttle.setThrottlingCondition(traffic);
   }
 
@@ -95,7 +95,7 @@ public final class DiskBlobStore implements BlobStore {
   }
 
   @Override
-  public void markForVerification(Collection<Hash> hashes) {
+  public void markForHashCheckBeforeNextUse(Collection<Hash> hashes) {
     files.markUnverified(hashes);
   }
 
@@ -125,7 +125,7 @@ public final class DiskBlobStore implements BlobStore {
       byte[] first = Arrays.copyOf(buffer, from.readNBytes(buffer, 0, buffer.length));
       if (first.length == buffer.length) {
         InputStream all = new SequenceInputStream(new ByteArrayInputStream(first), from);
-        files.add(expected.toString(), to -> write(to, expected, all));
+        files.writeBlobFileAtomically(expected.toString(), to -> write(to, expected, all));
         return;
       }
       if (!Hash.of(first).equals(expected)) {
@@ -147,7 +147,7 @@ public final class DiskBlobStore implements BlobStore {
 
     private void flush() throws IOException {
       requireFreeSpace(pack.sizeBytes());
-      files.add(pack.fileName(), pack::write);
+      files.writeBlobFileAtomically(pack.fileName(), pack::write);
       throttle.throttleAfterWrite(directory, pack.sizeBytes());
       pack = new BlobPack();
     }
@@ -202,12 +202,13 @@ public final class DiskBlobStore implements BlobStore {
    * stagingLocation} is on another disk.
    */
   void checkSpaceForStaging(Path stagingLocation, Manifest versionToStage)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     long bytes = versionToStage.entries().stream().mapToLong(TreeEntry::size).sum();
     Object disk = Files.getAttribute(stagingLocation, "unix:dev");
     if (disk.equals(Files.getAttribute(ensureBlobDirectoryExists(), "unix:dev"))
         && !hasFreeSpace(bytes)) {
-      throw new RefusedException(RefusedException.RefusalReason.BOUND, diskFullMessage());
+      throw new FileSetRefusedException(
+          FileSetRefusedException.RefusalReason.BOUND, diskFullMessage());
     }
   }
 
@@ -230,7 +231,7 @@ public final class DiskBlobStore implements BlobStore {
   @Override
   public void retainOnly(Collection<Hash> referenced) throws IOException {
     IOException failure = null;
-    for (Path each : files.dropUnreferencedBlobsAndListFilesToCompact(referenced)) {
+    for (Path each : files.pruneIndexAndListFilesToCompact(referenced)) {
       try {
         files.compact(each);
       } catch (IOException e) {

@@ -1,15 +1,15 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.DisplacedEdit;
 import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.FileSet;
+import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
-import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.files.ScanDepth;
-import io.ssyncd.files.TreeRules;
-import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.UnpublishablePath;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -62,15 +62,15 @@ public final class DiskFileSetTree implements LocalTree {
   private final PublishableTreeBuilder treeBuilder;
   private final FileSetCommandRunner commandRunner;
   private final ConflictCopies conflictCopies;
-  private final FileSetVersionMarkers markers;
-  private final JournaledTreeSwitcher installer;
+  private final FileSetVersionMarkerStore markers;
+  private final JournaledVersionInstaller installer;
 
   /**
    * The manifest of the live directory that last passed the check command; null if there is none.
    */
   private @Nullable Manifest lastCheckedManifest;
 
-  private volatile List<WithheldPath> omitted = List.of();
+  private volatile List<UnpublishablePath> omitted = List.of();
 
   /** The result of the last scan; null once this process has changed the directory. */
   private @Nullable FileSetScanResult lastScan;
@@ -85,17 +85,17 @@ public final class DiskFileSetTree implements LocalTree {
     this.set = set;
     this.blobs = blobs;
     this.writeObserver = writeObserver;
-    this.metadataDirectory = set.path().resolve(TreeRules.METADATA_DIRECTORY);
+    this.metadataDirectory = set.path().resolve(FileSetContentRules.METADATA_DIRECTORY);
     this.excludes = new FileSetExcludeRules(set.exclude(), set.only());
     this.scanner = new FileSetScanner(set.path(), set.path(), excludes, blobs.throttle);
     this.watch = new FileSetWatcher(set.path(), excludes, set.settle(), nanoClock);
     this.treeBuilder =
-        new PublishableTreeBuilder(set.path(), watch, new FileContentCollector(blobs));
+        new PublishableTreeBuilder(set.path(), watch, new FileToBlobStoreCopier(blobs));
     this.commandRunner = new FileSetCommandRunner(set);
     this.conflictCopies = new ConflictCopies(set.path(), writeObserver);
-    this.markers = new FileSetVersionMarkers(set.path(), metadataDirectory, writeObserver);
+    this.markers = new FileSetVersionMarkerStore(set.path(), metadataDirectory, writeObserver);
     this.installer =
-        new JournaledTreeSwitcher(
+        new JournaledVersionInstaller(
             set, metadataDirectory, scanner, blobs, markers, conflictCopies, writeObserver);
   }
 
@@ -110,7 +110,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public boolean isStableEnoughToPublish() {
+  public boolean isUnchangedForSettleTime() {
     return watch.isReadyToPublish();
   }
 
@@ -130,13 +130,13 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public long watchOverflowCount() {
+  public long fileEventQueueOverflowCount() {
     return watch.overflowCount();
   }
 
   /**
    * Returns when a path last changed, so that tests can wait for inotify events. See {@link
-   * EditDebouncer#lastChangeNanos}.
+   * LocalEditDebouncer#lastChangeNanos}.
    */
   long lastChangeNanos(String path) {
     watch.processEvents();
@@ -144,26 +144,27 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public Manifest readManifestOfLiveDirectory() throws IOException, RefusedException {
+  public Manifest readManifestOfLiveDirectory() throws IOException, FileSetRefusedException {
     return capturePublishableTree().manifest();
   }
 
-  private PublishableTree capturePublishableTree() throws IOException, RefusedException {
+  private PublishableTree capturePublishableTree() throws IOException, FileSetRefusedException {
     return treeBuilder.buildWithoutWaitingForEditsToStop(
         scanDirectory(ScanDepth.CHANGED_FILES), markers.installedVersionMarker());
   }
 
   @Override
-  public List<WithheldPath> withheldPaths() {
+  public List<UnpublishablePath> pathsWithheldFromPublishing() {
     return treeBuilder.pathsLeftUnpublished();
   }
 
   @Override
-  public List<WithheldPath> pathsOmittedFromLastPublish() {
+  public List<UnpublishablePath> pathsOmittedFromLastPublish() {
     return omitted;
   }
 
-  private FileSetScanResult scanDirectory(ScanDepth depth) throws IOException, RefusedException {
+  private FileSetScanResult scanDirectory(ScanDepth depth)
+      throws IOException, FileSetRefusedException {
     installer.finishInterruptedVersionInstall();
     lastScan = null;
     FileSetScanResult now =
@@ -174,8 +175,8 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public void recordEditHistory() throws IOException, RefusedException {
-    if (watch.mayHaveChanged() && liveVersion() != 0) {
+  public void recordLocalEditsInHistory() throws IOException, FileSetRefusedException {
+    if (watch.mayFilesHaveChangedSinceLastScan() && liveVersion() != 0) {
       installer.recordLocalEdits(
           scanner.scan(
               ScanDepth.CHANGED_FILES, markers.installedVersionMarker().leftoverDirectories()));
@@ -183,7 +184,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public Manifest scan(ScanDepth depth) throws IOException, RefusedException {
+  public Manifest scan(ScanDepth depth) throws IOException, FileSetRefusedException {
     return treeBuilder
         .scanForAutomaticPublishing(() -> scanDirectory(depth), markers::installedVersionMarker)
         .manifest();
@@ -191,18 +192,18 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public Manifest prepareForPublishing(Manifest before, boolean force)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     PublishableTree collected =
-        storeScannedFilesAndRunChecks(capturePublishableTree(), before, force);
+        storeFilesAndRunPrePublishChecks(capturePublishableTree(), before, force);
     omitted = collected.pathsLeftUnpublished();
     return collected.manifest();
   }
 
   @Override
   public Manifest prepareLastScanForPublishing(Manifest before)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     PublishableTree last = treeBuilder.lastScannedTreeIfUpToDate(liveVersion());
-    return storeScannedFilesAndRunChecks(
+    return storeFilesAndRunPrePublishChecks(
             last == null ? capturePublishableTree() : last, before, /* allowMassDeletion= */ false)
         .manifest();
   }
@@ -211,16 +212,16 @@ public final class DiskFileSetTree implements LocalTree {
    * Returns the result of the last directory scan, or null if a file may have changed since that
    * scan.
    */
-  private @Nullable FileSetScanResult lastScanIfCurrent() {
-    return watch.mayHaveChanged() ? null : lastScan;
+  private @Nullable FileSetScanResult lastScanIfNoFileChangedSince() {
+    return watch.mayFilesHaveChangedSinceLastScan() ? null : lastScan;
   }
 
-  private PublishableTree storeScannedFilesAndRunChecks(
+  private PublishableTree storeFilesAndRunPrePublishChecks(
       PublishableTree scannedTree, Manifest previousVersion, boolean allowMassDeletion)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     conflictCopies.requireCopyCountAndSizeBelowLimits();
     if (!allowMassDeletion) {
-      FileContentCollector.rejectMassDeletion(
+      FileToBlobStoreCopier.rejectMassDeletion(
           excludes.keepPathsMatchingIncludePatterns(previousVersion), scannedTree.manifest());
     }
     PublishableTree stored = treeBuilder.copyFilesToBlobStore(scannedTree);
@@ -231,19 +232,19 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public Manifest prepareForPublishing(Path from, Manifest before, boolean force)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     Manifest next =
         new FileSetScanner(from, set.path(), excludes, blobs.throttle)
             .scan(ScanDepth.ALL_FILES, Set.of())
             .manifest();
     if (!force) {
-      FileContentCollector.rejectMassDeletion(
+      FileToBlobStoreCopier.rejectMassDeletion(
           excludes.keepPathsMatchingIncludePatterns(before), next);
     }
     List<String> changed =
-        new FileContentCollector(blobs).storeContentsAndListChangedPaths(from, next);
+        new FileToBlobStoreCopier(blobs).storeContentsAndListChangedPaths(from, next);
     if (!changed.isEmpty()) {
-      throw FileContentCollector.changedWhileReadingException(changed.get(0));
+      throw FileToBlobStoreCopier.changedWhileReadingException(changed.get(0));
     }
     runCheckCommand(next);
     return next;
@@ -253,25 +254,25 @@ public final class DiskFileSetTree implements LocalTree {
    * Runs the check command on a staged copy. In the live directory, a check that writes files would
    * cause edits and thus further checks.
    */
-  private void runCheckCommand(Manifest next) throws IOException, RefusedException {
+  private void runCheckCommand(Manifest next) throws IOException, FileSetRefusedException {
     lastCheckedManifest = null;
     if (commandRunner.hasCheckCommand()) {
-      stage(CANDIDATE_VERSION, next);
+      stageAndCheckVersion(CANDIDATE_VERSION, next);
       discardStagedVersion(CANDIDATE_VERSION);
     }
   }
 
   @Override
-  public Manifest copyInstalledVersionToBlobStore() throws IOException, RefusedException {
+  public Manifest copyInstalledVersionToBlobStore() throws IOException, FileSetRefusedException {
     FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
     Manifest version = markers.installedVersionMarker().manifest();
-    new FileContentCollector(blobs).copyMissingFilesToBlobStore(set.path(), version, now);
+    new FileToBlobStoreCopier(blobs).copyMissingFilesToBlobStore(set.path(), version, now);
     return version;
   }
 
   @Override
-  public void stage(long version, Manifest next, IntConsumer done)
-      throws IOException, RefusedException {
+  public void stageAndCheckVersion(long version, Manifest next, IntConsumer done)
+      throws IOException, FileSetRefusedException {
     boolean ready = next.equals(lastCheckedManifest);
     lastCheckedManifest = null;
     if (ready) {
@@ -279,11 +280,11 @@ public final class DiskFileSetTree implements LocalTree {
       // check command.
       return;
     }
-    TreeRules.validateEntries(next.entries());
+    FileSetContentRules.validateEntries(next.entries());
     Manifest selected = excludes.keepPathsMatchingIncludePatterns(next);
-    TreeRules.checkLinks(selected.entries(), set.path().toString());
+    FileSetContentRules.checkLinks(selected.entries(), set.path().toString());
     FileSetScanner.checkLocaleCanEncodePaths(selected);
-    FileSetScanResult live = lastScanIfCurrent();
+    FileSetScanResult live = lastScanIfNoFileChangedSince();
     if (live == null) {
       live =
           scanner.scan(
@@ -303,7 +304,7 @@ public final class DiskFileSetTree implements LocalTree {
       staged.stageAndCheck(selected, live, commandRunner, done);
       blobs.sync();
       NativeFiles.syncFileSystem(metadataDirectory);
-    } catch (IOException | RefusedException e) {
+    } catch (IOException | FileSetRefusedException e) {
       staged.delete();
       throw e;
     }
@@ -320,18 +321,19 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public boolean installVersion(
-      long version, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
+      long version, Manifest next, OverwrittenLocalEdit.Cause cause, boolean preserveBase)
       throws IOException {
     // If this installation discards local edits, do not reuse the last directory scan. A fresh scan
     // also finds the edits that inotify missed, so that they are backed up first.
     FileSetScanResult last =
         version <= liveVersion()
-                || !cause.keepsNonConflictingEdits()
+                || !cause.mergesNonConflictingLocalEdits()
                 || markers.isVersionInstallInProgress()
             ? null
-            : lastScanIfCurrent();
+            : lastScanIfNoFileChangedSince();
     lastScan = null;
-    return installer.installVersion(new SwitchPlan(version, cause, preserveBase), next, last);
+    return installer.installVersion(
+        new LocalEditBackupPlan(version, cause, preserveBase), next, last);
   }
 
   @Override
@@ -341,7 +343,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public long resumeInterruptedInstall() throws IOException {
+  public long resumeInstallAndGetLastCompleteVersion() throws IOException {
     if (markers.isVersionInstallInProgress()) {
       lastScan = null;
       try {
@@ -358,13 +360,13 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public void markPublished(long version, Manifest publishedManifest) throws IOException {
-    FileSetScanResult last = lastScanIfCurrent();
+    FileSetScanResult last = lastScanIfNoFileChangedSince();
     lastScan = null;
     installer.markPublishedVersionAsInstalled(version, publishedManifest, last);
   }
 
   @Override
-  public void reloadService() throws IOException, RefusedException {
+  public void runReloadCommand() throws IOException, FileSetRefusedException {
     if (commandRunner.hasCheckCommand() || !set.reload().isEmpty()) {
       runCheckCommandOnLocalEdits();
     }
@@ -375,17 +377,17 @@ public final class DiskFileSetTree implements LocalTree {
    * Runs the check command on the installed version together with the local edits, because the
    * service will read both. Even without a check command, throws if a file is partly written.
    */
-  private void runCheckCommandOnLocalEdits() throws IOException, RefusedException {
+  private void runCheckCommandOnLocalEdits() throws IOException, FileSetRefusedException {
     try {
       FileSetScanResult passed = null;
       for (int checks = 0; ; checks++) {
         FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
-        now.clearStickyBitError();
+        now.ignoreStickyBitOnDirectories();
         PublishableTree snapshot =
             treeBuilder.buildWithoutWaitingForEditsToStop(now, markers.installedVersionMarker());
         if (!commandRunner.hasCheckCommand()
             || !differsFromInstalledVersion(Manifest.of(now.entries.values()))
-            || (passed != null && !treeBuilder.hasEditsBetween(passed, now))) {
+            || (passed != null && !treeBuilder.hasEditsBetweenScans(passed, now))) {
           return;
         }
         if (checks == MAX_CHECKS) {
@@ -400,12 +402,13 @@ public final class DiskFileSetTree implements LocalTree {
                 snapshot, now, markers.installedVersionMarker()));
         passed = now;
       }
-    } catch (RefusedException e) {
-      if (e.reason() == RefusedException.RefusalReason.SHRUNK) {
+    } catch (FileSetRefusedException e) {
+      if (e.reason() == FileSetRefusedException.RefusalReason.SHRUNK) {
         // The file set's directory is missing, so the failure is not caused by local edits.
         throw e;
       }
-      if (commandRunner.hasCheckCommand() || e.reason() == RefusedException.RefusalReason.BUSY) {
+      if (commandRunner.hasCheckCommand()
+          || e.reason() == FileSetRefusedException.RefusalReason.BUSY) {
         throw new EditsRefusedException(e);
       }
       log.debug(
@@ -442,7 +445,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public List<DisplacedEdit> displacedEdits() throws IOException {
+  public List<OverwrittenLocalEdit> listOverwrittenLocalEdits() throws IOException {
     return conflictCopies.listUndismissedConflicts();
   }
 

@@ -1,8 +1,8 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.log.OwnFiles;
@@ -41,10 +41,10 @@ final class FileOwnerResolver {
    * has a name on this host, would be reported under another name and look like a local edit.
    *
    * @param probeDirectory a directory in which to create the test file
-   * @throws RefusedException if an owner or group is unknown or has another name
+   * @throws FileSetRefusedException if an owner or group is unknown or has another name
    */
   void checkOwnerAndGroupNamesOnThisHost(Manifest manifest, Path probeDirectory)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     requireOwnersExist(manifest);
     Path probe = probeDirectory.resolve("owner");
     OwnFiles.create(probe).close();
@@ -52,21 +52,21 @@ final class FileOwnerResolver {
       PosixFileAttributeView view = Files.getFileAttributeView(probe, PosixFileAttributeView.class);
       for (Map.Entry<String, UserPrincipal> each : users.entrySet()) {
         view.setOwner(each.getValue());
-        requireResolvedOwnerHasExpectedName(each.getKey(), view.getOwner());
+        requireSameAccountNameOnThisHost(each.getKey(), view.getOwner());
       }
       for (Map.Entry<String, GroupPrincipal> each : groups.entrySet()) {
         view.setGroup(each.getValue());
-        requireResolvedOwnerHasExpectedName(each.getKey(), view.readAttributes().group());
+        requireSameAccountNameOnThisHost(each.getKey(), view.readAttributes().group());
       }
     } finally {
       Files.delete(probe);
     }
   }
 
-  private static void requireResolvedOwnerHasExpectedName(
-      String expectedName, UserPrincipal resolved) throws RefusedException {
+  private static void requireSameAccountNameOnThisHost(String expectedName, UserPrincipal resolved)
+      throws FileSetRefusedException {
     if (!expectedName.equals(resolved.getName())) {
-      throw new RefusedException(
+      throw new FileSetRefusedException(
           RefusalReason.OWNER,
           "the numeric ID "
               + expectedName
@@ -77,13 +77,13 @@ final class FileOwnerResolver {
     }
   }
 
-  private void requireOwnersExist(Manifest manifest) throws IOException, RefusedException {
+  private void requireOwnersExist(Manifest manifest) throws IOException, FileSetRefusedException {
     for (TreeEntry entry : manifest.entries()) {
       try {
         UserPrincipal unused = lookUpUser(entry.owner());
         unused = lookUpGroup(entry.group());
       } catch (UserPrincipalNotFoundException e) {
-        throw new RefusedException(
+        throw new FileSetRefusedException(
             RefusalReason.OWNER,
             "the user or group "
                 + e.getName()

@@ -1,8 +1,8 @@
 package io.ssyncd.files.tree;
 
 import io.ssyncd.files.FileSet;
-import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.RefusalReason;
+import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.source.program.ProgramFile;
 import io.ssyncd.source.program.ProgramRun;
 import java.nio.file.Path;
@@ -57,7 +57,7 @@ final class FileSetCommandRunner {
    * Runs the check command with the staged directory mounted at the live path. Other processes do
    * not see that mount.
    */
-  void runCheckCommand(Path stagingDirectory) throws RefusedException {
+  void runCheckCommand(Path stagingDirectory) throws FileSetRefusedException {
     List<String> command =
         new ArrayList<>(
             List.of(
@@ -75,7 +75,7 @@ final class FileSetCommandRunner {
     runCommandIfConfigured(RefusalReason.CHECK, set.check(), command, CHECK_TIMEOUT);
   }
 
-  void runReloadCommand() throws RefusedException {
+  void runReloadCommand() throws FileSetRefusedException {
     runCommandIfConfigured(RefusalReason.RELOAD, set.reload(), set.reload(), RELOAD_TIMEOUT);
   }
 
@@ -90,13 +90,13 @@ final class FileSetCommandRunner {
       List<String> configuredCommand,
       List<String> commandToExecute,
       Duration timeout)
-      throws RefusedException {
+      throws FileSetRefusedException {
     if (configuredCommand.isEmpty()) {
       return;
     }
     String objection = ProgramFile.objection(configuredCommand.get(0)).orElse(null);
     if (objection != null) {
-      throw new RefusedException(reasonOnFailure, objection);
+      throw new FileSetRefusedException(reasonOnFailure, objection);
     }
     try {
       ProgramRun.End end =
@@ -108,12 +108,12 @@ final class FileSetCommandRunner {
                 ? "cannot set up a mount namespace for " + configuredCommand.get(0)
                 : configuredCommand.get(0);
         String text = subject + ": " + end.text() + (output.isEmpty() ? "" : ": " + output);
-        throw new RefusedException(
+        throw new FileSetRefusedException(
             reasonOnFailure, text.substring(0, Math.min(text.length(), MAX_ERROR_LENGTH)));
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new RefusedException(
+      throw new FileSetRefusedException(
           reasonOnFailure, configuredCommand.get(0) + " was killed because the daemon is stopping");
     }
   }

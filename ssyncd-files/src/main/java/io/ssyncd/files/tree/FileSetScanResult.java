@@ -1,12 +1,12 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
-import io.ssyncd.files.TreeRules;
-import io.ssyncd.files.WithheldPath;
-import io.ssyncd.files.WithheldPath.Cause;
+import io.ssyncd.files.UnpublishablePath;
+import io.ssyncd.files.UnpublishablePath.Cause;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -49,9 +49,9 @@ final class FileSetScanResult {
   final Set<String> mountPoints;
   final Set<String> abandoned;
   private final long startedMs = System.currentTimeMillis();
-  private @Nullable RefusedException publishError;
-  private @Nullable RefusedException replaceError;
-  private @Nullable RefusedException stickyBitError;
+  private @Nullable FileSetRefusedException publishError;
+  private @Nullable FileSetRefusedException replaceError;
+  private @Nullable FileSetRefusedException stickyBitError;
   private @Nullable Manifest manifest;
   private int files;
   private int directories;
@@ -81,14 +81,14 @@ final class FileSetScanResult {
     }
     bytes += entry.size();
     try {
-      TreeRules.checkTotals(entry.path(), files, directories, bytes);
-    } catch (RefusedException e) {
+      FileSetContentRules.checkTotals(entry.path(), files, directories, bytes);
+    } catch (FileSetRefusedException e) {
       markUnpublishableAndBlockInstall(e);
     }
   }
 
   void addPathWithUnsupportedName(String escapedPath, Cause cause) {
-    if (misnamed.size() < TreeRules.MAX_FILES) {
+    if (misnamed.size() < FileSetContentRules.MAX_FILES) {
       misnamed.put(escapedPath, cause);
     }
   }
@@ -106,7 +106,7 @@ final class FileSetScanResult {
   }
 
   /** Records why the directory cannot be published. Only the first reason is kept. */
-  void markUnpublishable(RefusedException error) {
+  void markUnpublishable(FileSetRefusedException error) {
     if (publishError == null) {
       publishError = error;
     }
@@ -116,7 +116,7 @@ final class FileSetScanResult {
    * Records that publishing is blocked by a directory's sticky bit, which is not replicated. Only
    * the first reason is kept.
    */
-  void markUnpublishableDueToStickyBit(RefusedException error) {
+  void markUnpublishableDueToStickyBit(FileSetRefusedException error) {
     if (stickyBitError == null) {
       stickyBitError = error;
     }
@@ -129,7 +129,7 @@ final class FileSetScanResult {
    * not affected by the sticky bit. Failing the check would needlessly discard the local edits
    * without removing the bit.
    */
-  void clearStickyBitError() {
+  void ignoreStickyBitOnDirectories() {
     stickyBitError = null;
   }
 
@@ -137,7 +137,7 @@ final class FileSetScanResult {
    * Records an error that prevents both publishing the scanned directory and installing a file set
    * version in it.
    */
-  void markUnpublishableAndBlockInstall(RefusedException error) {
+  void markUnpublishableAndBlockInstall(FileSetRefusedException error) {
     markUnpublishable(error);
     if (replaceError == null) {
       replaceError = error;
@@ -149,15 +149,16 @@ final class FileSetScanResult {
    * that case.
    */
   boolean exceedsFileSetLimits() {
-    return replaceError != null && replaceError.reason() == RefusedException.RefusalReason.BOUND;
+    return replaceError != null
+        && replaceError.reason() == FileSetRefusedException.RefusalReason.BOUND;
   }
 
   /**
    * Checks that a version can be installed in the directory.
    *
-   * @throws RefusedException if the scan found an obstacle, such as a mount point
+   * @throws FileSetRefusedException if the scan found an obstacle, such as a mount point
    */
-  void checkVersionCanBeInstalled() throws RefusedException {
+  void checkVersionCanBeInstalled() throws FileSetRefusedException {
     if (replaceError != null) {
       throw replaceError;
     }
@@ -168,7 +169,7 @@ final class FileSetScanResult {
    * be left out individually, such as files that are still being written, do not cause an
    * exception.
    */
-  void checkPublishable() throws RefusedException {
+  void checkPublishable() throws FileSetRefusedException {
     if (publishError != null) {
       throw publishError;
     }
@@ -181,20 +182,20 @@ final class FileSetScanResult {
    * Returns the file list of the complete directory. Use {@link PublishableTree} instead to leave
    * out the paths that cannot be published, such as files that are still being written.
    *
-   * @throws RefusedException if the directory, or any path in it, cannot be published
+   * @throws FileSetRefusedException if the directory, or any path in it, cannot be published
    */
-  Manifest manifest() throws RefusedException {
+  Manifest manifest() throws FileSetRefusedException {
     checkPublishable();
     if (!withheld.isEmpty() || !misnamed.isEmpty()) {
-      throw WithheldPath.toException(
+      throw UnpublishablePath.toException(
           "",
           Stream.concat(withheld.entrySet().stream(), misnamed.entrySet().stream())
-              .map(each -> new WithheldPath(each.getKey(), each.getValue()))
+              .map(each -> new UnpublishablePath(each.getKey(), each.getValue()))
               .toList());
     }
     if (manifest == null) {
       Manifest all = Manifest.of(entries.values());
-      TreeRules.validateEntries(all.entries());
+      FileSetContentRules.validateEntries(all.entries());
       manifest = all;
     }
     return manifest;

@@ -1,14 +1,14 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
-import io.ssyncd.files.TreeRules;
-import io.ssyncd.files.WithheldPath.Cause;
+import io.ssyncd.files.UnpublishablePath.Cause;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SeekableByteChannel;
@@ -50,7 +50,7 @@ final class FileSetScanner {
   private final Path root;
   private final String livePath;
   private final FileSetExcludeRules excludes;
-  private final BackgroundThrottle throttle;
+  private final BulkFileWorkThrottle throttle;
   private final Map<String, CachedEntry> cache = new HashMap<>();
   private final Map<Integer, String> users = new HashMap<>();
   private final Map<Integer, String> groups = new HashMap<>();
@@ -63,7 +63,7 @@ final class FileSetScanner {
    * @param livePath the file set's live path, against which symbolic link targets are checked
    */
   FileSetScanner(
-      Path root, Path livePath, FileSetExcludeRules excludes, BackgroundThrottle throttle) {
+      Path root, Path livePath, FileSetExcludeRules excludes, BulkFileWorkThrottle throttle) {
     this.root = root;
     this.livePath = livePath.toString();
     this.excludes = excludes;
@@ -75,10 +75,10 @@ final class FileSetScanner {
    *
    * @param leftoverDirectories the directories that a version deleted but that remain on disk; they
    *     are left out of the result while they contain only ignored files
-   * @throws RefusedException if the directory does not exist
+   * @throws FileSetRefusedException if the directory does not exist
    */
   FileSetScanResult scan(ScanDepth depth, Set<String> leftoverDirectories)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     if (depth == ScanDepth.ALL_FILES) {
       cache.clear();
     }
@@ -95,7 +95,7 @@ final class FileSetScanner {
       cache.keySet().retainAll(found.entries.keySet());
       return found;
     } catch (NoSuchFileException | NotDirectoryException e) {
-      throw new RefusedException(
+      throw new FileSetRefusedException(
           RefusalReason.SHRUNK,
           root + " is missing or is not a directory. Mount its disk, or create the directory");
     } catch (DirectoryIteratorException e) {
@@ -123,7 +123,8 @@ final class FileSetScanner {
         continue;
       }
       boolean named = FileNameEncoding.isDecodable(file.getFileName());
-      if (scanResult.exceedsFileSetLimits() || file.endsWith(TreeRules.METADATA_DIRECTORY)) {
+      if (scanResult.exceedsFileSetLimits()
+          || file.endsWith(FileSetContentRules.METADATA_DIRECTORY)) {
         continue;
       }
       if (excludes.isExcluded(path)) {
@@ -137,7 +138,7 @@ final class FileSetScanner {
       } else if (!named) {
         scanResult.addPathWithUnsupportedName(
             parentPrefix + FileNameEncoding.escapedName(file),
-            FileNameEncoding.causeForUndecodableName(Cause.NAME));
+            FileNameEncoding.localeCauseIfNotUtf8OrElse(Cause.NAME));
       } else if (FileNameEncoding.hasControlCharacter(path)) {
         scanResult.addPathWithUnsupportedName(
             parentPrefix + FileNameEncoding.escapedName(file), Cause.NAME);
@@ -192,9 +193,9 @@ final class FileSetScanner {
       FileSetScanResult scanResult)
       throws IOException {
     try {
-      TreeRules.checkPath(path);
+      FileSetContentRules.checkPath(path);
       scanEntry(parentDirectory, file, path, scanResult);
-    } catch (RefusedException e) {
+    } catch (FileSetRefusedException e) {
       scanResult.unsupported.add(path);
       scanResult.markUnpublishable(e);
     } catch (NoSuchFileException | NotDirectoryException | NotLinkException e) {
@@ -207,7 +208,7 @@ final class FileSetScanner {
       Path file,
       String path,
       FileSetScanResult scanResult)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     FileStat stat = FileStat.of(file);
     switch (stat.fileType()) {
       case FileStat.DIRECTORY -> readDirectory(parentDirectory, file, path, stat, scanResult);
@@ -223,15 +224,15 @@ final class FileSetScanner {
   }
 
   private void readLink(Path file, String path, FileStat stat, FileSetScanResult found)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     Path bytes = Files.readSymbolicLink(file);
     String target = bytes.toString();
     boolean isText = FileNameEncoding.isDecodableLinkTarget(bytes);
     if (!isText || FileNameEncoding.hasControlCharacter(target)) {
       found.unsupported.add(path);
       found.withheld.put(
-          path, isText ? Cause.TARGET : FileNameEncoding.causeForUndecodableName(Cause.TARGET));
-    } else if (TreeRules.linkEscapesRoot(livePath, path, target)) {
+          path, isText ? Cause.TARGET : FileNameEncoding.localeCauseIfNotUtf8OrElse(Cause.TARGET));
+    } else if (FileSetContentRules.linkEscapesRoot(livePath, path, target)) {
       throw unsafePathError(
           path,
           "links to " + target + ", which is outside the file set. Remove or exclude the link");
@@ -286,22 +287,23 @@ final class FileSetScanner {
       String path,
       FileStat stat,
       FileSetScanResult scanResult)
-      throws IOException, RefusedException {
-    if (stat.size() > TreeRules.MAX_FILE_BYTES && NativeFiles.isBeingWritten(file)) {
+      throws IOException, FileSetRefusedException {
+    if (stat.size() > FileSetContentRules.MAX_FILE_BYTES && NativeFiles.isBeingWritten(file)) {
       // The file exceeds the size limit but is still being written, for example a log file. Leave
       // it out, so that the other files can still be published.
       scanResult.unsupported.add(path);
       scanResult.withheld.put(path, Cause.OPEN);
       return;
     }
-    TreeRules.checkSize(path, stat.size());
+    FileSetContentRules.checkSize(path, stat.size());
     long nowMs = System.currentTimeMillis();
     MessageDigest digest = Hash.newDigest();
     ByteBuffer buffer = FileContentIo.threadLocalBuffer();
     try (SeekableByteChannel from =
         parentDirectory.newByteChannel(
             file.getFileName(), Set.of(StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS))) {
-      while (from.position() <= TreeRules.MAX_FILE_BYTES && from.read(buffer.clear()) > 0) {
+      while (from.position() <= FileSetContentRules.MAX_FILE_BYTES
+          && from.read(buffer.clear()) > 0) {
         digest.update(buffer.flip());
         throttle.yieldCpuIfSessionsAreReplicating();
       }
@@ -355,9 +357,9 @@ final class FileSetScanner {
   /**
    * Checks that the JVM's locale can encode all paths and link targets of a manifest.
    *
-   * @throws RefusedException if a name cannot be encoded
+   * @throws FileSetRefusedException if a name cannot be encoded
    */
-  static void checkLocaleCanEncodePaths(Manifest manifest) throws RefusedException {
+  static void checkLocaleCanEncodePaths(Manifest manifest) throws FileSetRefusedException {
     for (TreeEntry entry : manifest.entries()) {
       try {
         Path unused = Path.of(entry.path(), Objects.requireNonNullElse(entry.target(), ""));
@@ -367,7 +369,7 @@ final class FileSetScanner {
     }
   }
 
-  private static RefusedException unsafePathError(String path, String problem) {
-    return new RefusedException(RefusalReason.UNSAFE, path + " " + problem);
+  private static FileSetRefusedException unsafePathError(String path, String problem) {
+    return new FileSetRefusedException(RefusalReason.UNSAFE, path + " " + problem);
   }
 }

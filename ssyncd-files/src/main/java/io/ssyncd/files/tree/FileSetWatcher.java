@@ -5,7 +5,7 @@ import static java.nio.file.StandardWatchEventKinds.ENTRY_DELETE;
 import static java.nio.file.StandardWatchEventKinds.ENTRY_MODIFY;
 import static java.nio.file.StandardWatchEventKinds.OVERFLOW;
 
-import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.FileSetContentRules;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.Threads;
 import java.io.Closeable;
@@ -59,7 +59,7 @@ final class FileSetWatcher implements Closeable {
   private long changedNanos;
   private long scannedNanos;
   private final Backoff scanDelay;
-  private final EditDebouncer debouncer;
+  private final LocalEditDebouncer debouncer;
 
   /**
    * Whether a file that is known to change continuously has changed again since the last scan. Such
@@ -88,7 +88,7 @@ final class FileSetWatcher implements Closeable {
     this.settle = settle;
     this.nanoClock = nanoClock;
     this.scanDelay = new Backoff(settle, WATCHED_SCAN_INTERVAL, Duration.ofMillis(100));
-    this.debouncer = new EditDebouncer(settle, nanoClock);
+    this.debouncer = new LocalEditDebouncer(settle, nanoClock);
     this.service = open(root);
     this.directoryKey = readRootDeviceAndInode();
     this.scannedNanos = nanoClock.getAsLong();
@@ -121,7 +121,7 @@ final class FileSetWatcher implements Closeable {
    * Returns whether a file has changed since the last scan, or may have changed in an unwatched
    * directory.
    */
-  boolean mayHaveChanged() {
+  boolean mayFilesHaveChangedSinceLastScan() {
     processEvents();
     return changed || unstablePathChanged || !fullyWatched;
   }
@@ -133,7 +133,8 @@ final class FileSetWatcher implements Closeable {
    */
   boolean isReadyToPublish() {
     processEvents();
-    return debouncer.wasLastScanForcedByMaxDelay() || (!awaitsOpenFile && hasQuietPeriodElapsed());
+    return debouncer.wasLastScanForcedByMaxPublishDelay()
+        || (!awaitsOpenFile && hasQuietPeriodElapsed());
   }
 
   private boolean hasQuietPeriodElapsed() {
@@ -147,10 +148,10 @@ final class FileSetWatcher implements Closeable {
    */
   boolean isLastScanStillPublishable() {
     processEvents();
-    return debouncer.wasLastScanForcedByMaxDelay() || (!changed && fullyWatched);
+    return debouncer.wasLastScanForcedByMaxPublishDelay() || (!changed && fullyWatched);
   }
 
-  EditDebouncer debouncer() {
+  LocalEditDebouncer debouncer() {
     return debouncer;
   }
 
@@ -158,7 +159,7 @@ final class FileSetWatcher implements Closeable {
   void processEvents() {
     processEventsDuringScan();
     if (!changed && hasQuietPeriodElapsed()) {
-      debouncer.stopDelayingPublication();
+      debouncer.stopMaxPublishDelayTimer();
     }
   }
 
@@ -264,10 +265,10 @@ final class FileSetWatcher implements Closeable {
    */
   private boolean recordChange(Path file) {
     String path = root.relativize(file).toString();
-    if (file.endsWith(TreeRules.METADATA_DIRECTORY) || excludes.isExcluded(path)) {
+    if (file.endsWith(FileSetContentRules.METADATA_DIRECTORY) || excludes.isExcluded(path)) {
       return false;
     }
-    boolean delays = debouncer.recordChange(path);
+    boolean delays = debouncer.recordChangeAndCheckIfItDelaysPublishing(path);
     unstablePathChanged |= !delays;
     return delays;
   }
@@ -333,7 +334,7 @@ final class FileSetWatcher implements Closeable {
   private void recordChangeAndRestartQuietPeriod() {
     changed = true;
     changedNanos = nanoClock.getAsLong();
-    debouncer.startDelayingPublication();
+    debouncer.startMaxPublishDelayTimer();
   }
 
   /**
@@ -349,7 +350,7 @@ final class FileSetWatcher implements Closeable {
       scheduleRescanWithBackoff();
     }
     if (!succeeded || (scanBeganQuiet && !changed)) {
-      debouncer.stopDelayingPublication();
+      debouncer.stopMaxPublishDelayTimer();
     }
   }
 

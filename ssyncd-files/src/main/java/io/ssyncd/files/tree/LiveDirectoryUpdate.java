@@ -1,12 +1,12 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.FileSetContentRules;
 import io.ssyncd.files.Manifest;
+import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.RevertedLocalChanges;
 import io.ssyncd.files.ThreeWayMerge;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
-import io.ssyncd.files.TreeRules;
-import io.ssyncd.files.UndoneChanges;
 import java.io.IOException;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.NoSuchFileException;
@@ -33,12 +33,12 @@ final class LiveDirectoryUpdate {
   private final Map<String, TreeEntry> incoming;
   private final Map<String, TreeEntry> base;
   private final Map<String, TreeEntry> unfinished;
-  private final SwitchPlan plan;
+  private final LocalEditBackupPlan plan;
   private final long baseVersion;
   private final long version;
   private final StagedTree staged;
   private final ConflictCopies conflictCopies;
-  private final ReplacedFileGuard replacedFileGuard;
+  private final ReplacedFileLateWriteGuard replacedFileGuard;
   private final SecureDirectoryTree tree;
   private final SecureDirectoryTree metadataTree;
   private final Set<String> abandoned = new TreeSet<>();
@@ -78,11 +78,11 @@ final class LiveDirectoryUpdate {
   LiveDirectoryUpdate(
       Path root,
       FileSetScanResult live,
-      SwitchPlan plan,
+      LocalEditBackupPlan plan,
       ComparedManifests trees,
       StagedTree staged,
       ConflictCopies conflictCopies,
-      ReplacedFileGuard replacedFileGuard,
+      ReplacedFileLateWriteGuard replacedFileGuard,
       SecureDirectoryTree tree,
       SecureDirectoryTree metadataTree) {
     this.root = root;
@@ -146,7 +146,7 @@ final class LiveDirectoryUpdate {
    */
   private boolean mustBeRemoved(String path) {
     return !wanted.containsKey(path)
-        && !(plan.cause().keepsNonConflictingEdits() && live.unsupported.contains(path));
+        && !(plan.cause().mergesNonConflictingLocalEdits() && live.unsupported.contains(path));
   }
 
   /** Saves the edits that the scan found as conflict copies, with one disk sync for all of them. */
@@ -165,11 +165,11 @@ final class LiveDirectoryUpdate {
         savedConflictCopy = true;
       }
     }
-    conflictCopies.sync();
+    conflictCopies.syncCopiesAndIndexToDisk();
   }
 
   /** Returns the directories that could not be deleted because they contain ignored files. */
-  Set<String> directoriesKeptForExcludedFiles() {
+  Set<String> undeletedDirectoriesWithExcludedFiles() {
     return abandoned;
   }
 
@@ -184,7 +184,7 @@ final class LiveDirectoryUpdate {
    * version is checked instead.
    */
   private boolean hasFileVersusDirectoryConflict(String path) throws IOException {
-    for (String at = path; !at.isEmpty(); at = TreeRules.parentPath(at)) {
+    for (String at = path; !at.isEmpty(); at = FileSetContentRules.parentPath(at)) {
       TreeEntry next = wanted.get(at);
       if (next != null) {
         FileStat current = live.stats.containsKey(at) ? live.stats.get(at) : statOrNull(at);
@@ -211,7 +211,7 @@ final class LiveDirectoryUpdate {
     }
     if (current.fileType() != FileStat.DIRECTORY) {
       saveConflictCopyIfEdited(path, current);
-      replacedFileGuard.recordPathForCrashRecovery(path);
+      replacedFileGuard.recordPathAboutToBeReplaced(path);
       tree.moveFileToMetadataDirectory(path, metadataTree);
       replacedFileGuard.discardReplacedFile(path, current, live.stats.get(path));
     } else if (live.unsupported.contains(path)) {
@@ -248,7 +248,7 @@ final class LiveDirectoryUpdate {
       if ((entry.mode() & ~FileStat.of(root.resolve(entry.path())).permissions()) == 0) {
         tree.setOwnerAndMode(entry.path(), entry);
       } else {
-        boolean unused = tree.removeExtraPermissionsAndCheckForAcl(entry.path(), entry);
+        boolean unused = tree.restrictToManifestModeAndCheckForAcl(entry.path(), entry);
         directoriesGainingPermissions.add(entry);
       }
     }
@@ -324,10 +324,13 @@ final class LiveDirectoryUpdate {
                 // so report that the user's deletion was undone.
                 .type()) {
       conflictCopies.recordUndoneDeletionsAndMetadataChanges(
-          Map.of(path, UndoneChanges.DELETED), chooseConflictCopyCause(null), baseVersion, version);
-      conflictCopies.sync();
+          Map.of(path, RevertedLocalChanges.DELETED),
+          chooseConflictCopyCause(null),
+          baseVersion,
+          version);
+      conflictCopies.syncCopiesAndIndexToDisk();
     }
-    replacedFileGuard.recordPathForCrashRecovery(path);
+    replacedFileGuard.recordPathAboutToBeReplaced(path);
     tree.replaceWithStagedFile(metadataTree, source, path);
     replacedFileGuard.discardReplacedFile(path, current, seen);
   }
@@ -350,7 +353,7 @@ final class LiveDirectoryUpdate {
           edited ? chooseConflictCopyCause(found) : Cause.BEING_WRITTEN,
           baseVersion,
           version);
-      conflictCopies.sync();
+      conflictCopies.syncCopiesAndIndexToDisk();
       savedConflictCopy = true;
     }
   }

@@ -69,7 +69,7 @@ final class PosixAcls {
    * none. The directory may have inherited an ACL, or been changed by a recursive {@code chmod},
    * {@code chown} or {@code setfacl}.
    */
-  static void makePrivate(Path parent, String name) throws IOException {
+  static void restrictDirectoryToDaemonUser(Path parent, String name) throws IOException {
     try (NativeFiles.Directory directory = NativeFiles.openDirectory(parent, name)) {
       Path path = directory.path();
       NativeFiles.removeExtendedAttribute(path, DEFAULT);

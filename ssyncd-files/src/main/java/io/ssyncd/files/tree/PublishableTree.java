@@ -1,12 +1,12 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
-import io.ssyncd.files.TreeRules;
-import io.ssyncd.files.WithheldPath;
-import io.ssyncd.files.WithheldPath.Cause;
+import io.ssyncd.files.UnpublishablePath;
+import io.ssyncd.files.UnpublishablePath.Cause;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -26,7 +26,7 @@ final class PublishableTree {
   private final FileSetVersionMarker base;
   private final Map<String, Cause> causes;
   private final Manifest manifest;
-  private final List<WithheldPath> withheld = new ArrayList<>();
+  private final List<UnpublishablePath> withheld = new ArrayList<>();
 
   /**
    * Builds the file tree to publish from a directory scan. Paths that cannot be published keep
@@ -34,10 +34,10 @@ final class PublishableTree {
    *
    * @param changing further paths to leave unpublished, in addition to those that the scan found
    *     unpublishable
-   * @throws RefusedException if the result is not a valid version
+   * @throws FileSetRefusedException if the result is not a valid version
    */
   PublishableTree(FileSetScanResult scan, FileSetVersionMarker base, Collection<String> changing)
-      throws RefusedException {
+      throws FileSetRefusedException {
     this(scan, base, scan.withheld, changing);
   }
 
@@ -46,7 +46,7 @@ final class PublishableTree {
       FileSetVersionMarker base,
       Map<String, Cause> known,
       Collection<String> changing)
-      throws RefusedException {
+      throws FileSetRefusedException {
     scan.checkPublishable();
     this.scan = scan;
     this.base = base;
@@ -58,7 +58,7 @@ final class PublishableTree {
   }
 
   private Manifest mergeScanWithInstalledEntries(Map<String, TreeEntry> installedEntries)
-      throws RefusedException {
+      throws FileSetRefusedException {
     Map<String, TreeEntry> all = new HashMap<>(scan.entries);
     all.keySet().removeIf(this::isWithheldFromPublishing);
     // The scan skips file names that the JVM's locale cannot decode. If the installed version has
@@ -76,12 +76,12 @@ final class PublishableTree {
           if (cause != Cause.CHANGING
               || here == null
               || !here.equalsIgnoringTime(installedEntries.get(path))) {
-            withheld.add(new WithheldPath(path, cause));
+            withheld.add(new UnpublishablePath(path, cause));
           }
         });
-    scan.misnamed.forEach((path, cause) -> withheld.add(new WithheldPath(path, cause)));
+    scan.misnamed.forEach((path, cause) -> withheld.add(new UnpublishablePath(path, cause)));
     Manifest combined = Manifest.of(all.values());
-    TreeRules.validateEntries(combined.entries());
+    FileSetContentRules.validateEntries(combined.entries());
     return combined;
   }
 
@@ -97,7 +97,7 @@ final class PublishableTree {
       Map<String, TreeEntry> installedEntries,
       Map<String, TreeEntry> targetEntries) {
     targetEntries.put(entry.path(), entry);
-    TreeEntry parent = installedEntries.get(TreeRules.parentPath(entry.path()));
+    TreeEntry parent = installedEntries.get(FileSetContentRules.parentPath(entry.path()));
     if (parent != null) {
       TreeEntry now = targetEntries.get(parent.path());
       if (now == null || now.type() != Type.DIRECTORY) {
@@ -108,7 +108,7 @@ final class PublishableTree {
 
   /** Returns whether a path, or a directory above it, is one of {@code paths}. */
   static boolean isAtOrBelow(Set<String> paths, String path) {
-    for (String at = path; !at.isEmpty(); at = TreeRules.parentPath(at)) {
+    for (String at = path; !at.isEmpty(); at = FileSetContentRules.parentPath(at)) {
       if (paths.contains(at)) {
         return true;
       }
@@ -117,7 +117,8 @@ final class PublishableTree {
   }
 
   /** Returns a copy that also leaves the given paths unpublished. */
-  PublishableTree withPathsLeftUnpublished(Collection<String> pathsToOmit) throws RefusedException {
+  PublishableTree withPathsLeftUnpublished(Collection<String> pathsToOmit)
+      throws FileSetRefusedException {
     return new PublishableTree(scan, base, causes, pathsToOmit);
   }
 
@@ -137,7 +138,7 @@ final class PublishableTree {
    * Returns the paths that are left out of publishing, for display to operators. A continuously
    * changing file is listed only while it differs from the installed version.
    */
-  List<WithheldPath> pathsLeftUnpublished() {
+  List<UnpublishablePath> pathsLeftUnpublished() {
     return List.copyOf(withheld);
   }
 }

@@ -1,11 +1,11 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
-import io.ssyncd.files.WithheldPath;
-import io.ssyncd.files.WithheldPath.Cause;
+import io.ssyncd.files.UnpublishablePath;
+import io.ssyncd.files.UnpublishablePath.Cause;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -25,15 +25,15 @@ import org.jspecify.annotations.Nullable;
 final class PublishableTreeBuilder {
   private final Path root;
   private final FileSetWatcher watch;
-  private final EditDebouncer debouncer;
-  private final FileContentCollector collector;
+  private final LocalEditDebouncer debouncer;
+  private final FileToBlobStoreCopier collector;
   private @Nullable PublishableTree scanned;
-  private volatile List<WithheldPath> withheld = List.of();
+  private volatile List<UnpublishablePath> withheld = List.of();
 
   /** Scans the live directory. */
   @FunctionalInterface
   interface ScanResultSupplier {
-    FileSetScanResult scanDirectory() throws IOException, RefusedException;
+    FileSetScanResult scanDirectory() throws IOException, FileSetRefusedException;
   }
 
   /** Supplies the marker of the version that is installed in the live directory. */
@@ -42,7 +42,7 @@ final class PublishableTreeBuilder {
     FileSetVersionMarker get() throws IOException;
   }
 
-  PublishableTreeBuilder(Path root, FileSetWatcher watch, FileContentCollector collector) {
+  PublishableTreeBuilder(Path root, FileSetWatcher watch, FileToBlobStoreCopier collector) {
     this.root = root;
     this.watch = watch;
     this.debouncer = watch.debouncer();
@@ -52,10 +52,10 @@ final class PublishableTreeBuilder {
   /** Scans the live directory for automatic publication, and updates the inotify watches. */
   PublishableTree scanForAutomaticPublishing(
       ScanResultSupplier directoryScan, InstalledVersionSupplier installedVersionSupplier)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     watch.onScanStart();
     scanned = null;
-    List<WithheldPath> awaited = List.of();
+    List<UnpublishablePath> awaited = List.of();
     try {
       FileSetScanResult found = directoryScan.scanDirectory();
       watch.watchDirectories(directoriesToWatch(found));
@@ -64,8 +64,8 @@ final class PublishableTreeBuilder {
       Set<String> unstablePaths =
           new HashSet<>(debouncer.findPathsStillChanging(found, live.manifest()));
       PublishableTree snapshot = new PublishableTree(found, live, unstablePaths);
-      awaited = findOpenFilesThatDelayPublishing(found, debouncer::canPublishWithoutWaitingFor);
-      List<WithheldPath> report = new ArrayList<>(snapshot.pathsLeftUnpublished());
+      awaited = findOpenFilesThatDelayPublishing(found, debouncer::canPublishWithoutChangingPath);
+      List<UnpublishablePath> report = new ArrayList<>(snapshot.pathsLeftUnpublished());
       report.removeAll(new HashSet<>(awaited));
       report.stream()
           .filter(each -> each.cause() == Cause.OPEN)
@@ -103,11 +103,11 @@ final class PublishableTreeBuilder {
    *
    * @param hasWaitedLongEnough tests whether publishing has already waited long enough for a path
    */
-  private static List<WithheldPath> findOpenFilesThatDelayPublishing(
+  private static List<UnpublishablePath> findOpenFilesThatDelayPublishing(
       FileSetScanResult found, Predicate<String> hasWaitedLongEnough) {
     return found.withheld.entrySet().stream()
         .filter(each -> each.getValue() == Cause.OPEN && !hasWaitedLongEnough.test(each.getKey()))
-        .map(each -> new WithheldPath(each.getKey(), Cause.OPEN))
+        .map(each -> new UnpublishablePath(each.getKey(), Cause.OPEN))
         .toList();
   }
 
@@ -128,18 +128,18 @@ final class PublishableTreeBuilder {
    * Builds the file list to publish from a directory scan, without waiting for files to stop
    * changing.
    *
-   * @throws RefusedException if a file is open for writing, unless publishing has already waited
-   *     the maximum time for that file
+   * @throws FileSetRefusedException if a file is open for writing, unless publishing has already
+   *     waited the maximum time for that file
    */
   PublishableTree buildWithoutWaitingForEditsToStop(
-      FileSetScanResult found, FileSetVersionMarker base) throws RefusedException {
+      FileSetScanResult found, FileSetVersionMarker base) throws FileSetRefusedException {
     watch.processEvents();
     PublishableTree snapshot =
         new PublishableTree(found, base, debouncer.recentlyDeletedPaths(found, base.manifest()));
-    List<WithheldPath> awaited =
-        findOpenFilesThatDelayPublishing(found, debouncer::canReloadOrManualPublishStopWaitingFor);
+    List<UnpublishablePath> awaited =
+        findOpenFilesThatDelayPublishing(found, debouncer::canReloadOrManualPublishIgnoreChangesTo);
     if (!awaited.isEmpty()) {
-      throw WithheldPath.toException("", awaited);
+      throw UnpublishablePath.toException("", awaited);
     }
     return snapshot;
   }
@@ -148,15 +148,15 @@ final class PublishableTreeBuilder {
    * Copies the scanned files into the blob store, and returns the tree to publish. A file that is
    * known to change continuously, and has changed again since the scan, is left unpublished.
    *
-   * @throws RefusedException if any other file has changed since the scan
+   * @throws FileSetRefusedException if any other file has changed since the scan
    */
   PublishableTree copyFilesToBlobStore(PublishableTree scannedTree)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     List<String> changed = collector.storeContentsAndListChangedPaths(root, scannedTree.manifest());
     for (String path : changed) {
-      if (!debouncer.canReloadOrManualPublishStopWaitingFor(path)
+      if (!debouncer.canReloadOrManualPublishIgnoreChangesTo(path)
           && !scannedTree.isWithheldFromPublishing(path)) {
-        throw FileContentCollector.changedWhileReadingException(path);
+        throw FileToBlobStoreCopier.changedWhileReadingException(path);
       }
     }
     return changed.isEmpty() ? scannedTree : scannedTree.withPathsLeftUnpublished(changed);
@@ -172,7 +172,7 @@ final class PublishableTreeBuilder {
       PublishableTree scannedTree,
       FileSetScanResult scanResult,
       FileSetVersionMarker installedVersion)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     PublishableTree unused = copyFilesToBlobStore(scannedTree);
     Map<String, TreeEntry> entries = new HashMap<>(scanResult.entries);
     Map<String, TreeEntry> before = installedVersion.manifest().byPath();
@@ -192,7 +192,7 @@ final class PublishableTreeBuilder {
    * Returns whether any file changed between two scans. A continuously changing file is ignored
    * once the time limit for waiting for it has expired.
    */
-  boolean hasEditsBetween(FileSetScanResult earlier, FileSetScanResult later) {
+  boolean hasEditsBetweenScans(FileSetScanResult earlier, FileSetScanResult later) {
     Set<String> edited = new HashSet<>(earlier.entries.keySet());
     later.entries.forEach(
         (path, entry) -> {
@@ -202,14 +202,14 @@ final class PublishableTreeBuilder {
             edited.add(path);
           }
         });
-    return !edited.stream().allMatch(debouncer::canReloadOrManualPublishStopWaitingFor);
+    return !edited.stream().allMatch(debouncer::canReloadOrManualPublishIgnoreChangesTo);
   }
 
   /**
    * Returns the paths that the last scan left out of publishing. An open file is not listed while
    * publishing is still waiting for it to be closed.
    */
-  List<WithheldPath> pathsLeftUnpublished() {
+  List<UnpublishablePath> pathsLeftUnpublished() {
     return withheld;
   }
 }

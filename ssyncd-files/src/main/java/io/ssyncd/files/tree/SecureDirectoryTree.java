@@ -1,8 +1,8 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.FileSetContentRules;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
-import io.ssyncd.files.TreeRules;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -62,7 +62,7 @@ final class SecureDirectoryTree implements Closeable {
 
   /** Opens the parent directory of a path. The result is valid until the next call. */
   private SecureDirectoryStream<Path> openParent(String path) throws IOException {
-    String directory = TreeRules.parentPath(path);
+    String directory = FileSetContentRules.parentPath(path);
     while (!isAtOrBelow(levels.element().path(), directory)) {
       levels.pop().stream().close();
     }
@@ -121,7 +121,7 @@ final class SecureDirectoryTree implements Closeable {
     metadataTree
         .openParent(stagedPath)
         .move(fileName(stagedPath), metadataStream, fileName(OUTGOING));
-    String parent = TreeRules.parentPath(path);
+    String parent = FileSetContentRules.parentPath(path);
     try (NativeFiles.Directory in = NativeFiles.openDirectory(root, parent)) {
       if (!AtomicFileExchange.exchange(
           metadataTree.root.resolve(OUTGOING), in.path().resolve(fileName(path)))) {
@@ -164,7 +164,7 @@ final class SecureDirectoryTree implements Closeable {
    * existing ACL is kept.
    */
   void setOwnerAndMode(String path, TreeEntry directory) throws IOException {
-    boolean hasAcl = removeExtraPermissionsAndCheckForAcl(path, directory);
+    boolean hasAcl = restrictToManifestModeAndCheckForAcl(path, directory);
     if (hasAcl) {
       owners.setOwner(attributeView(path), directory);
     } else {
@@ -178,7 +178,7 @@ final class SecureDirectoryTree implements Closeable {
    *
    * @return whether the directory has an ACL
    */
-  boolean removeExtraPermissionsAndCheckForAcl(String path, TreeEntry manifestEntry)
+  boolean restrictToManifestModeAndCheckForAcl(String path, TreeEntry manifestEntry)
       throws IOException {
     writeObserver.beforeWrite("chmod " + path);
     try (NativeFiles.Directory open = NativeFiles.openDirectory(root, path)) {
@@ -205,7 +205,7 @@ final class SecureDirectoryTree implements Closeable {
     PosixFileAttributeView view = attributeView(entry.path());
     if (entry.type() == Type.FILE && PosixAcls.hasAccessAcl(file)) {
       try (NativeFiles.Directory parent =
-          NativeFiles.openDirectory(root, TreeRules.parentPath(entry.path()))) {
+          NativeFiles.openDirectory(root, FileSetContentRules.parentPath(entry.path()))) {
         Path pinned = parent.path().resolve(fileName(entry.path()));
         PosixAcls.copyAclRestrictedToMode(pinned, pinned, entry.mode());
       }

@@ -1,11 +1,11 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
-import io.ssyncd.files.TreeRules;
 import io.ssyncd.log.OwnFiles;
 import java.io.EOFException;
 import java.io.IOException;
@@ -69,14 +69,14 @@ final class StagedTree {
    * stages the complete version and runs the command.
    *
    * @param onProgress receives the number of entries written so far
-   * @throws RefusedException if the check command fails
+   * @throws FileSetRefusedException if the check command fails
    */
   void stageAndCheck(
       Manifest newVersion,
       FileSetScanResult liveDirectoryScan,
       FileSetCommandRunner commandRunner,
       IntConsumer onProgress)
-      throws IOException, RefusedException {
+      throws IOException, FileSetRefusedException {
     createEmptyStagingDirectory(liveDirectoryScan);
     boolean stageAllFiles = commandRunner.hasCheckCommand();
     // The paths of the files that are identical in the new version and the live directory. They are
@@ -100,7 +100,7 @@ final class StagedTree {
       commandRunner.runCheckCommand(root);
       for (TreeEntry entry : newVersion.entries()) {
         if (entry.type() != Type.DIRECTORY
-            && (same.contains(entry.path()) || !isUnchangedByCheckCommand(entry))) {
+            && (same.contains(entry.path()) || !stagedFileStillMatchesEntry(entry))) {
           Files.deleteIfExists(root.resolve(entry.path()));
         }
       }
@@ -111,7 +111,7 @@ final class StagedTree {
    * Returns whether a staged file or link is still as it was before the check command ran. If the
    * command changed it, the installation writes it again.
    */
-  private boolean isUnchangedByCheckCommand(TreeEntry entry) throws IOException {
+  private boolean stagedFileStillMatchesEntry(TreeEntry entry) throws IOException {
     try {
       FileStat stat = FileStat.of(root.resolve(entry.path()));
       return entry.type() == Type.LINK
@@ -156,14 +156,14 @@ final class StagedTree {
     List<TreeEntry> all = new ArrayList<>(List.of(directory));
     for (int at = 0; at < all.size(); at++) {
       if (all.get(at).type() == Type.DIRECTORY
-          && !collectStagedChildEntries(all.get(at).path(), versionEntriesByPath, all)) {
+          && !tryCollectStagedChildEntries(all.get(at).path(), versionEntriesByPath, all)) {
         return List.of();
       }
     }
     return all;
   }
 
-  private boolean collectStagedChildEntries(
+  private boolean tryCollectStagedChildEntries(
       String path, Map<String, TreeEntry> versionEntriesByPath, List<TreeEntry> collectedEntries) {
     Path directory = root.resolve(path);
     String[] names =
@@ -182,13 +182,13 @@ final class StagedTree {
   }
 
   private Path parentOf(String path) {
-    return root.resolve(TreeRules.parentPath(path));
+    return root.resolve(FileSetContentRules.parentPath(path));
   }
 
   /** Creates an entry and its parent directories in the staging directory. */
   private void stageEntryWithParents(TreeEntry entry) throws IOException {
     Path to = tempRoot.resolve(entry.path());
-    String above = TreeRules.parentPath(entry.path());
+    String above = FileSetContentRules.parentPath(entry.path());
     if (directories.add(above)) {
       Files.createDirectories(tempRoot.resolve(above));
     }
@@ -209,7 +209,7 @@ final class StagedTree {
     switch (entry.type()) {
       case DIRECTORY -> Files.createDirectory(target);
       case LINK -> Files.createSymbolicLink(target, Path.of(String.valueOf(entry.target())));
-      case FILE -> copy(entry, target);
+      case FILE -> copyBlobToFileAndVerifyHash(entry, target);
     }
     PosixFileAttributeView view =
         Files.getFileAttributeView(target, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
@@ -221,7 +221,7 @@ final class StagedTree {
     }
   }
 
-  private void copy(TreeEntry entry, Path target) throws IOException {
+  private void copyBlobToFileAndVerifyHash(TreeEntry entry, Path target) throws IOException {
     Hash hash = Objects.requireNonNull(entry.hash());
     MessageDigest digest = Hash.newDigest();
     byte[] buffer = FileContentIo.threadLocalBuffer().array();
@@ -253,12 +253,12 @@ final class StagedTree {
     if (excludedPaths.isEmpty()) {
       return;
     }
-    Files.createDirectory(root.resolve(TreeRules.METADATA_DIRECTORY));
+    Files.createDirectory(root.resolve(FileSetContentRules.METADATA_DIRECTORY));
     for (String path : excludedPaths) {
       Path to = root.resolve(path);
       if (Files.isDirectory(parentOf(path), LinkOption.NOFOLLOW_LINKS) && !isStaged(path)) {
         String up = "../".repeat(path.split("/", -1).length - 1);
-        Files.createSymbolicLink(to, Path.of(up + TreeRules.METADATA_DIRECTORY, path));
+        Files.createSymbolicLink(to, Path.of(up + FileSetContentRules.METADATA_DIRECTORY, path));
       }
     }
   }
@@ -273,7 +273,7 @@ final class StagedTree {
     // Delete the .ssyncd subdirectory first, and not recursively, because the live directory is
     // bind-mounted on it while the check command runs. If the mount still exists, this call fails
     // before the recursive deletion can reach live files.
-    Files.deleteIfExists(staged.resolve(TreeRules.METADATA_DIRECTORY));
+    Files.deleteIfExists(staged.resolve(FileSetContentRules.METADATA_DIRECTORY));
     deleteAll(staged);
   }
 

@@ -2,8 +2,8 @@ package io.ssyncd.files.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.files.DisplacedEdit;
 import io.ssyncd.files.FileSet;
+import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.log.ReplicatedLog;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -18,8 +18,9 @@ class ConflictCopyReportTest {
   private static final Path ROOT = Path.of("/srv/web");
 
   private static ConflictCopyReport report(String path, int copies) {
-    DisplacedEdit copy =
-        new DisplacedEdit(path, ".ssyncd/aside/8/" + path, DisplacedEdit.Cause.CONFLICT, 7, 8);
+    OverwrittenLocalEdit copy =
+        new OverwrittenLocalEdit(
+            path, ".ssyncd/aside/8/" + path, OverwrittenLocalEdit.Cause.CONFLICT, 7, 8);
     return ConflictCopyReport.summarize(ROOT, Collections.nCopies(copies, copy));
   }
 
@@ -38,8 +39,8 @@ class ConflictCopyReportTest {
               null,
               null,
               0,
-              FileSetStepProgress.NONE,
-              FileSetStepProgress.NONE,
+              FileSetRolloutStepProgress.NONE,
+              FileSetRolloutStepProgress.NONE,
               setup,
               "",
               report,
@@ -69,12 +70,12 @@ class ConflictCopyReportTest {
   }
 
   @Test
-  void reportMentionsNoConflictCopyForUndoneChmodOrDeletion() {
-    DisplacedEdit.Cause cause = DisplacedEdit.Cause.ROLLED_BACK;
-    List<DisplacedEdit> undone =
+  void reportDescribesRolledBackChmodAndDeletionWithoutMentioningCopy() {
+    OverwrittenLocalEdit.Cause cause = OverwrittenLocalEdit.Cause.ROLLED_BACK;
+    List<OverwrittenLocalEdit> undone =
         List.of(
-            new DisplacedEdit("key", "", cause, 8, 7, "mode 0600 and owner root:root"),
-            new DisplacedEdit("old", "", cause, 8, 7, "deleted"));
+            new OverwrittenLocalEdit("key", "", cause, 8, 7, "mode 0600 and owner root:root"),
+            new OverwrittenLocalEdit("old", "", cause, 8, 7, "deleted"));
     assertThat(ConflictCopyReport.summarize(ROOT, undone).newestCopyDescriptions())
         .satisfiesExactly(
             line -> assertThat(line).startsWith("the deletion of old was undone because"),

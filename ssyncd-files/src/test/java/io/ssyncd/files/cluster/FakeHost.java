@@ -1,19 +1,19 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.BlobStore;
-import io.ssyncd.files.DisplacedEdit;
-import io.ssyncd.files.EditHistory;
 import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.FileSet;
+import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalEditHistory;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.RefusalReason;
+import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.ThreeWayMerge;
 import io.ssyncd.files.TreeEntry;
-import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.UnpublishablePath;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -50,10 +50,10 @@ final class FakeHost {
   SortedMap<String, String> service = new TreeMap<>();
 
   final List<Map<String, String>> conflictCopies = new ArrayList<>();
-  private final Map<DisplacedEdit, String> displaced = new LinkedHashMap<>();
+  private final Map<OverwrittenLocalEdit, String> displaced = new LinkedHashMap<>();
 
   /** The paths that this host reports as excluded from publishing. */
-  volatile List<WithheldPath> withheld = List.of();
+  volatile List<UnpublishablePath> withheld = List.of();
 
   final Map<Hash, byte[]> blobs = new HashMap<>();
   private final List<String> reloads;
@@ -223,7 +223,7 @@ final class FakeHost {
   final class Process implements LocalTree, BlobStore {
     private FileSet set;
     private final Map<Long, Manifest> staged = new HashMap<>();
-    private final EditHistory history = new EditHistory();
+    private final LocalEditHistory history = new LocalEditHistory();
     private volatile boolean dead;
 
     Process(FileSet set) {
@@ -253,12 +253,12 @@ final class FakeHost {
       }
     }
 
-    private void runCheckCommand(Manifest tree) throws RefusedException {
+    private void runCheckCommand(Manifest tree) throws FileSetRefusedException {
       for (TreeEntry entry : tree.entries()) {
         byte[] bytes = blobs.get(Objects.requireNonNull(entry.hash()));
         String text = new String(bytes, StandardCharsets.UTF_8);
         if (text.equals("refuse " + name) || text.equals(rejectedContent)) {
-          throw new RefusedException(RefusalReason.CHECK, entry.path() + " is bad");
+          throw new FileSetRefusedException(RefusalReason.CHECK, entry.path() + " is bad");
         }
       }
     }
@@ -276,7 +276,7 @@ final class FakeHost {
     }
 
     @Override
-    public boolean isStableEnoughToPublish() {
+    public boolean isUnchangedForSettleTime() {
       synchronized (FakeHost.this) {
         return !copying;
       }
@@ -296,7 +296,7 @@ final class FakeHost {
     }
 
     @Override
-    public void setThrottlingCondition(BooleanSupplier traffic) {}
+    public void throttleCpuAndDiskWhile(BooleanSupplier traffic) {}
 
     @Override
     public void setFileChangeListener(Runnable listener) {}
@@ -307,28 +307,29 @@ final class FakeHost {
     }
 
     @Override
-    public long watchOverflowCount() {
+    public long fileEventQueueOverflowCount() {
       return 0;
     }
 
     @Override
-    public Manifest scan(ScanDepth depth) throws RefusedException {
+    public Manifest scan(ScanDepth depth) throws FileSetRefusedException {
       synchronized (FakeHost.this) {
         checkAlive();
         edited = false;
         if (!scanFailure.isEmpty()) {
-          throw new RefusedException(RefusalReason.UNSAFE, scanFailure);
+          throw new FileSetRefusedException(RefusalReason.UNSAFE, scanFailure);
         }
         return manifest(live);
       }
     }
 
     @Override
-    public Manifest prepareForPublishing(Manifest before, boolean force) throws RefusedException {
+    public Manifest prepareForPublishing(Manifest before, boolean force)
+        throws FileSetRefusedException {
       synchronized (FakeHost.this) {
         Manifest tree = manifest(live);
         if (!force && tree.entries().size() * 2 < before.entries().size()) {
-          throw new RefusedException(RefusalReason.SHRUNK, "more than half is gone");
+          throw new FileSetRefusedException(RefusalReason.SHRUNK, "more than half is gone");
         }
         live.values().forEach(text -> addBlob(text.getBytes(StandardCharsets.UTF_8)));
         crashIfScheduled("collect");
@@ -361,8 +362,8 @@ final class FakeHost {
     }
 
     @Override
-    public void stage(long number, Manifest next, IntConsumer done)
-        throws IOException, RefusedException {
+    public void stageAndCheckVersion(long number, Manifest next, IntConsumer done)
+        throws IOException, FileSetRefusedException {
       synchronized (FakeHost.this) {
         crashIfScheduled("stage");
         if (!findMissing(next.contentHashes()).isEmpty()) {
@@ -375,7 +376,7 @@ final class FakeHost {
 
     @Override
     public boolean installVersion(
-        long number, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
+        long number, Manifest next, OverwrittenLocalEdit.Cause cause, boolean preserveBase)
         throws IOException {
       synchronized (FakeHost.this) {
         checkAlive();
@@ -387,9 +388,9 @@ final class FakeHost {
         }
         Map<String, TreeEntry> base = appliedManifest.byPath();
         Map<String, TreeEntry> local = manifest(live).byPath();
-        history.recordDirectoryState(base, local);
+        history.recordLocalEditsAndDeletions(base, local);
         Manifest merged =
-            cause.keepsNonConflictingEdits() && version != 0
+            cause.mergesNonConflictingLocalEdits() && version != 0
                 ? ThreeWayMerge.mergeTrees(base, local, next.byPath(), history)
                 : next;
         journalTexts.clear();
@@ -408,7 +409,7 @@ final class FakeHost {
         edits.forEach(
             (path, text) ->
                 displaced.put(
-                    new DisplacedEdit(
+                    new OverwrittenLocalEdit(
                         path,
                         "aside/" + conflictCopies.size() + "/" + path,
                         cause,
@@ -443,7 +444,8 @@ final class FakeHost {
                       copy -> copy.getKey().path().equals(path) && copy.getValue().equals(text))) {
             String copy = "aside/" + conflictCopies.size() + "/" + path;
             displaced.put(
-                new DisplacedEdit(path, copy, DisplacedEdit.Cause.ROLLED_BACK, number, version),
+                new OverwrittenLocalEdit(
+                    path, copy, OverwrittenLocalEdit.Cause.ROLLED_BACK, number, version),
                 text);
             conflictCopies.add(Map.of(path, text));
           }
@@ -452,20 +454,20 @@ final class FakeHost {
     }
 
     @Override
-    public long resumeInterruptedInstall() {
+    public long resumeInstallAndGetLastCompleteVersion() {
       return liveVersion();
     }
 
     @Override
-    public void recordEditHistory() {}
+    public void recordLocalEditsInHistory() {}
 
     @Override
-    public List<WithheldPath> withheldPaths() {
+    public List<UnpublishablePath> pathsWithheldFromPublishing() {
       return withheld;
     }
 
     @Override
-    public List<DisplacedEdit> displacedEdits() {
+    public List<OverwrittenLocalEdit> listOverwrittenLocalEdits() {
       synchronized (FakeHost.this) {
         return List.copyOf(displaced.keySet());
       }
@@ -513,17 +515,17 @@ final class FakeHost {
     }
 
     @Override
-    public void reloadService() throws IOException, RefusedException {
+    public void runReloadCommand() throws IOException, FileSetRefusedException {
       synchronized (FakeHost.this) {
         crashIfScheduled("reload");
         if (!manifest(live).equals(appliedManifest) && live.containsValue("refuse " + name)) {
           throw new EditsRefusedException(
-              new RefusedException(RefusalReason.CHECK, "an edit is bad"));
+              new FileSetRefusedException(RefusalReason.CHECK, "an edit is bad"));
         }
         reloads.add(name);
         for (Map.Entry<String, String> file : live.entrySet()) {
           if (file.getValue().equals("crash " + name)) {
-            throw new RefusedException(RefusalReason.RELOAD, file.getKey() + " is bad");
+            throw new FileSetRefusedException(RefusalReason.RELOAD, file.getKey() + " is bad");
           }
         }
         service = new TreeMap<>(live);
@@ -551,7 +553,7 @@ final class FakeHost {
     }
 
     @Override
-    public void markForVerification(Collection<Hash> some) {
+    public void markForHashCheckBeforeNextUse(Collection<Hash> some) {
       synchronized (FakeHost.this) {
         some.forEach(
             hash ->

@@ -19,7 +19,7 @@ class FileSetContextTest {
         "lb2: the request failed on lb2: ",
         "lb2: lb2 failed: java.util.concurrent.CompletionException: java.io.IOException: "
       })
-  void reportsARemoteFailureWithoutPrefixesOrClassNames(String prefix) {
+  void stripsMemberPrefixesAndExceptionNamesFromRemoteError(String prefix) {
     Exception failure = new CompletionException(new IOException(prefix + "/srv/lb2: disk full"));
     assertThat(FileSetContext.remoteErrorMessage("lb2", failure)).isEqualTo("/srv/lb2: disk full");
   }

@@ -41,7 +41,7 @@ class FileSetRolloutPlannerTest {
   }
 
   private static FileSetMemberState state(
-      long live, FileSetStepProgress prepared, FileSetStepProgress reloaded) {
+      long live, FileSetRolloutStepProgress prepared, FileSetRolloutStepProgress reloaded) {
     return new FileSetMemberState(
         live,
         true,
@@ -56,14 +56,19 @@ class FileSetRolloutPlannerTest {
         "");
   }
 
-  private void setStagingProgress(String member, FileSetStepProgress.State state, String why) {
+  private void setStagingProgress(
+      String member, FileSetRolloutStepProgress.State state, String why) {
     states.put(
         member,
-        state(0, new FileSetStepProgress(VERSION, state, 0, why), FileSetStepProgress.NONE));
+        state(
+            0,
+            new FileSetRolloutStepProgress(VERSION, state, 0, why),
+            FileSetRolloutStepProgress.NONE));
   }
 
-  private void setReloadProgress(String member, FileSetStepProgress reloaded) {
-    states.put(member, state(VERSION, FileSetStepProgress.ofCompletedStep(VERSION), reloaded));
+  private void setReloadProgress(String member, FileSetRolloutStepProgress reloaded) {
+    states.put(
+        member, state(VERSION, FileSetRolloutStepProgress.ofCompletedStep(VERSION), reloaded));
   }
 
   private static FileSetLogEntry stateChangeEntry(State to, String why) {
@@ -71,13 +76,13 @@ class FileSetRolloutPlannerTest {
   }
 
   @Test
-  void activatesVersionOnlyWhenEveryMemberInRolloutHasStagedIt() {
+  void activatesVersionOnlyAfterAllParticipatingMembersHaveStagedIt() {
     FileSetVersionHistory staged = versions(State.STAGED, false);
-    setStagingProgress("lb1", FileSetStepProgress.State.READY, "");
-    setStagingProgress("lb2", FileSetStepProgress.State.WORKING, "");
+    setStagingProgress("lb1", FileSetRolloutStepProgress.State.READY, "");
+    setStagingProgress("lb2", FileSetRolloutStepProgress.State.WORKING, "");
     assertThat(planner.nextStep(staged, members("lb1", "lb2"), 0)).isNull();
     assertThat(planner.nextStep(staged, members("lb1", "lb2", "lb3"), SECOND)).isNull();
-    setStagingProgress("lb2", FileSetStepProgress.State.READY, "");
+    setStagingProgress("lb2", FileSetRolloutStepProgress.State.READY, "");
     assertThat(planner.nextStep(staged, members("lb1", "lb2", "lb3"), SECOND)).isNull();
     assertThat(planner.nextStep(staged, members("lb1", "lb2"), SECOND))
         .isEqualTo(stateChangeEntry(State.LIVE, ""));
@@ -88,8 +93,8 @@ class FileSetRolloutPlannerTest {
 
   @Test
   void leaderDropsVersionWhenAnyMemberRejectsIt() {
-    setStagingProgress("lb1", FileSetStepProgress.State.READY, "");
-    setStagingProgress("lb2", FileSetStepProgress.State.REFUSED, "line 3 is bad");
+    setStagingProgress("lb1", FileSetRolloutStepProgress.State.READY, "");
+    setStagingProgress("lb2", FileSetRolloutStepProgress.State.REFUSED, "line 3 is bad");
     assertThat(planner.nextStep(versions(State.STAGED, false), members("lb1", "lb2"), 0))
         .isEqualTo(stateChangeEntry(State.DROPPED, "lb2: line 3 is bad"));
   }
@@ -97,8 +102,8 @@ class FileSetRolloutPlannerTest {
   @Test
   void abortsRolloutAndReportsWhichMemberTimedOut() {
     FileSetVersionHistory staged = versions(State.STAGED, false);
-    setStagingProgress("lb1", FileSetStepProgress.State.READY, "");
-    setStagingProgress("lb2", FileSetStepProgress.State.WORKING, "the disk is full");
+    setStagingProgress("lb1", FileSetRolloutStepProgress.State.READY, "");
+    setStagingProgress("lb2", FileSetRolloutStepProgress.State.WORKING, "the disk is full");
     assertThat(planner.nextStep(staged, members("lb1", "lb2"), 0)).isNull();
     assertThat(planner.nextStep(staged, members("lb1", "lb2"), 59 * SECOND)).isNull();
     assertThat(planner.nextStep(staged, members("lb1", "lb2"), 60 * SECOND))
@@ -111,14 +116,14 @@ class FileSetRolloutPlannerTest {
   @Test
   void waitsForMemberWhileItsFetchMakesProgress() {
     FileSetVersionHistory staged = versions(State.STAGED, false);
-    setStagingProgress("lb1", FileSetStepProgress.State.READY, "");
+    setStagingProgress("lb1", FileSetRolloutStepProgress.State.READY, "");
     for (int done = 0; done < 5; done++) {
       states.put(
           "lb2",
           state(
               0,
-              FileSetStepProgress.ofWorkInProgress(VERSION, done, ""),
-              FileSetStepProgress.NONE));
+              FileSetRolloutStepProgress.ofWorkInProgress(VERSION, done, ""),
+              FileSetRolloutStepProgress.NONE));
       assertThat(planner.nextStep(staged, members("lb1", "lb2"), done * 50 * SECOND)).isNull();
     }
     assertThat(planner.nextStep(staged, members("lb1", "lb2"), 260 * SECOND))
@@ -132,15 +137,15 @@ class FileSetRolloutPlannerTest {
     FileSetVersionHistory live = versions(State.LIVE, false);
     List<ClusterLink.Member> all = members("lb1", "lb2", "lb3");
     for (String member : List.of("lb1", "lb2", "lb3")) {
-      setReloadProgress(member, FileSetStepProgress.NONE);
+      setReloadProgress(member, FileSetRolloutStepProgress.NONE);
     }
     for (String next : List.of("lb2", "lb3", "lb1")) {
       assertThat(planner.nextStep(live, all, 0)).isNull();
-      setReloadProgress(next, FileSetStepProgress.ofWorkInProgress(VERSION, 0, ""));
+      setReloadProgress(next, FileSetRolloutStepProgress.ofWorkInProgress(VERSION, 0, ""));
       assertThat(planner.nextStep(live, all, 0)).isNull();
       assertThat(reloads).as("it alone is asked").containsExactly(next, next);
       reloads.clear();
-      setReloadProgress(next, FileSetStepProgress.ofCompletedStep(VERSION));
+      setReloadProgress(next, FileSetRolloutStepProgress.ofCompletedStep(VERSION));
     }
     assertThat(planner.nextStep(live, all, 0)).isEqualTo(stateChangeEntry(State.PROVEN, ""));
     assertThat(reloads).isEmpty();
@@ -149,25 +154,26 @@ class FileSetRolloutPlannerTest {
   @Test
   void failedOrHungReloadRollsBackBeforeVipHolderReloads() {
     FileSetVersionHistory live = versions(State.LIVE, false);
-    setReloadProgress("lb1", FileSetStepProgress.NONE);
-    setReloadProgress("lb2", FileSetStepProgress.ofRefusedStep(VERSION, "it does not start"));
+    setReloadProgress("lb1", FileSetRolloutStepProgress.NONE);
+    setReloadProgress(
+        "lb2", FileSetRolloutStepProgress.ofRefusedStep(VERSION, "it does not start"));
     assertThat(planner.nextStep(live, members("lb1", "lb2"), 0))
         .isEqualTo(stateChangeEntry(State.BACK, "lb2: it does not start"));
     assertThat(reloads).isEmpty();
 
-    setReloadProgress("lb2", FileSetStepProgress.ofWorkInProgress(VERSION, 0, ""));
+    setReloadProgress("lb2", FileSetRolloutStepProgress.ofWorkInProgress(VERSION, 0, ""));
     assertThat(planner.nextStep(live, members("lb1", "lb2"), SECOND)).isNull();
     assertThat(planner.nextStep(live, members("lb1", "lb2"), 121 * SECOND))
         .isEqualTo(stateChangeEntry(State.BACK, "lb2 did not reload its service within 120 s"));
   }
 
   @Test
-  void lateRejectionByLaggingMemberDoesNotRollBackVersion() {
+  void doesNotRollBackLiveVersionWhenLaggingMemberRejectsIt() {
     FileSetVersionHistory live = versions(State.LIVE, false);
-    setReloadProgress("lb1", FileSetStepProgress.ofCompletedStep(VERSION));
-    setStagingProgress("lb2", FileSetStepProgress.State.WORKING, "");
+    setReloadProgress("lb1", FileSetRolloutStepProgress.ofCompletedStep(VERSION));
+    setStagingProgress("lb2", FileSetRolloutStepProgress.State.WORKING, "");
     assertThat(planner.nextStep(live, members("lb1", "lb2"), 0)).as("it catches up").isNull();
-    setStagingProgress("lb2", FileSetStepProgress.State.REFUSED, "no such user");
+    setStagingProgress("lb2", FileSetRolloutStepProgress.State.REFUSED, "no such user");
     assertThat(planner.nextStep(live, members("lb1", "lb2"), 0))
         .isEqualTo(stateChangeEntry(State.PROVEN, ""));
   }
@@ -178,9 +184,10 @@ class FileSetRolloutPlannerTest {
    */
   @Test
   void rollsBackWhenMemberCannotApplyStagedVersion() {
-    FileSetStepProgress failed = FileSetStepProgress.ofRefusedStep(VERSION, "not permitted");
-    setReloadProgress("lb1", FileSetStepProgress.NONE);
-    states.put("lb2", state(0, FileSetStepProgress.NONE, failed));
+    FileSetRolloutStepProgress failed =
+        FileSetRolloutStepProgress.ofRefusedStep(VERSION, "not permitted");
+    setReloadProgress("lb1", FileSetRolloutStepProgress.NONE);
+    states.put("lb2", state(0, FileSetRolloutStepProgress.NONE, failed));
     assertThat(planner.nextStep(versions(State.LIVE, false), members("lb1", "lb2"), 0))
         .isEqualTo(stateChangeEntry(State.BACK, "lb2: not permitted"));
   }

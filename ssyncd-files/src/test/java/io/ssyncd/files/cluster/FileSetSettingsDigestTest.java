@@ -20,8 +20,8 @@ class FileSetSettingsDigestTest {
   @Test
   void listsSettingsThatDiffer() {
     FileSetSettingsDigest own = digestOf("/srv/web", List.of(), 10);
-    assertThat(own.differingKeys(digestOf("/srv/web", List.of(), 10))).isEmpty();
-    assertThat(own.differingKeys(digestOf("/srv/www", List.of("true"), 3)))
+    assertThat(own.namesOfDifferingSettings(digestOf("/srv/web", List.of(), 10))).isEmpty();
+    assertThat(own.namesOfDifferingSettings(digestOf("/srv/www", List.of("true"), 3)))
         .containsExactly("path", "reload", "keep");
   }
 
@@ -43,7 +43,9 @@ class FileSetSettingsDigestTest {
         .hasSize(8)
         .element(5)
         .isEqualTo("[*.state]".hashCode());
-    assertThat(FileSetSettingsDigest.of(part).differingKeys(FileSetSettingsDigest.of(unrestricted)))
+    assertThat(
+            FileSetSettingsDigest.of(part)
+                .namesOfDifferingSettings(FileSetSettingsDigest.of(unrestricted)))
         .containsExactly("exclude or only");
   }
 
@@ -51,9 +53,11 @@ class FileSetSettingsDigestTest {
   void comparesFileSelectionIgnoringOrderAndDuplicates() {
     FileSetSettingsDigest own = digestOfSelection(List.of("a", "b"), List.of("x", "y"));
 
-    assertThat(own.differingKeys(digestOfSelection(List.of("b", "a", "b"), List.of("y", "x"))))
+    assertThat(
+            own.namesOfDifferingSettings(
+                digestOfSelection(List.of("b", "a", "b"), List.of("y", "x"))))
         .isEmpty();
-    assertThat(own.differingKeys(digestOfSelection(List.of("a"), List.of("x", "y"))))
+    assertThat(own.namesOfDifferingSettings(digestOfSelection(List.of("a"), List.of("x", "y"))))
         .containsExactly("exclude or only");
   }
 
@@ -65,14 +69,15 @@ class FileSetSettingsDigestTest {
   }
 
   @Test
-  void detectsSameDirectoryThroughSymlink(@TempDir Path dir) throws Exception {
+  void detectsThatMembersShareOneDirectoryThroughSymlink(@TempDir Path dir) throws Exception {
     FileSetSettingsDigest setup = digestOf("/srv/web", List.of(), 10);
     Path one = Files.createDirectory(dir.resolve("one"));
     Path link = Files.createSymbolicLink(dir.resolve("link"), one);
-    FileSetSettingsDigest missing = setup.withDirectoryId(dir.resolve("missing"));
-    assertThat(setup.withDirectoryId(one).sharesDirectoryWith(setup.withDirectoryId(link)))
+    FileSetSettingsDigest missing = setup.withBootIdAndInodeOf(dir.resolve("missing"));
+    assertThat(
+            setup.withBootIdAndInodeOf(one).sharesDirectoryWith(setup.withBootIdAndInodeOf(link)))
         .isTrue();
-    assertThat(setup.withDirectoryId(one).sharesDirectoryWith(setup.withDirectoryId(dir)))
+    assertThat(setup.withBootIdAndInodeOf(one).sharesDirectoryWith(setup.withBootIdAndInodeOf(dir)))
         .isFalse();
     assertThat(missing.sharesDirectoryWith(missing)).isFalse();
   }

@@ -5,12 +5,12 @@ import static io.ssyncd.files.cluster.FilesCluster.awaitThat;
 import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
-import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
@@ -64,7 +64,8 @@ class FileSetsTest {
     startCluster(false, "a", "b", "w");
     long next = cluster.editAndPublish("a", "index", "hello").number() + 1;
     awaitReadiness("b", "");
-    cluster.host("a").withheld = List.of(new WithheldPath("shop.key", WithheldPath.Cause.ACL));
+    cluster.host("a").withheld =
+        List.of(new UnpublishablePath("shop.key", UnpublishablePath.Cause.ACL));
     cluster.host("b").edit("page", "draft");
     for (String member : List.of("a", "b")) {
       FileSetWorker local = cluster.sets(member).localSetsOrThrow().workersByName().get(SET);
@@ -96,13 +97,13 @@ class FileSetsTest {
   }
 
   @Test
-  void acceptsOperatorRequestsDuringABurstOfEvents() throws Exception {
+  void acceptsOperatorRequestAfterThousandsOfWorkerWakeUps() throws Exception {
     startCluster(false, "a", "b", "w");
     FileSetWorker local = cluster.sets("b").localSetsOrThrow().workersByName().get(SET);
     CompletableFuture<Void> burstIsOver = new CompletableFuture<>();
     local.execute(burstIsOver::join);
     for (int event = 0; event < 10_000; event++) {
-      local.wake();
+      local.wakeWorkerThread();
     }
 
     CompletableFuture<Integer> dismissed = local.dismissConflictCopies();
@@ -119,9 +120,10 @@ class FileSetsTest {
     awaitReadiness("c", "files.sets");
   }
 
-  private static RefusedException awaitRefusal(CompletableFuture<?> of) {
+  private static FileSetRefusedException awaitRefusal(CompletableFuture<?> of) {
     assertThat(of).failsWithin(AWAIT_TIMEOUT);
-    return (RefusedException) of.handle((done, error) -> FileSetContext.unwrapCause(error)).join();
+    return (FileSetRefusedException)
+        of.handle((done, error) -> FileSetContext.unwrapCause(error)).join();
   }
 
   @Test
@@ -176,7 +178,7 @@ class FileSetsTest {
 
     cluster.host("a").edit("page", "refuse a");
     assertThat(awaitRefusal(cluster.publish("a")).reason())
-        .isEqualTo(RefusedException.RefusalReason.CHECK);
+        .isEqualTo(FileSetRefusedException.RefusalReason.CHECK);
     awaitThat("the edit is reported", () -> warningCodes("a").equals(List.of("files-unpublished")));
     cluster.editAndPublish("a", "page", "good");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -261,7 +263,7 @@ class FileSetsTest {
     assertThat(one.handle((v, e) -> e == null)).succeedsWithin(AWAIT_TIMEOUT);
     boolean first = !one.isCompletedExceptionally();
     assertThat(awaitRefusal(first ? other : one).reason())
-        .isEqualTo(RefusedException.RefusalReason.CONFLICT);
+        .isEqualTo(FileSetRefusedException.RefusalReason.CONFLICT);
     assertThat(first ? one : other).succeedsWithin(AWAIT_TIMEOUT);
     cluster.awaitConvergence(List.of("a", "b", "c"));
     String loser = first ? "b" : "a";
@@ -327,7 +329,7 @@ class FileSetsTest {
    * partial files.
    */
   @Test
-  void doesNotPublishWhileFilesAreBeingCopied() throws Exception {
+  void doesNotPublishWhileUserIsStillCopyingFilesIn() throws Exception {
     startCluster(true, "a", "b");
     FileSetVersion first = cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
@@ -507,7 +509,7 @@ class FileSetsTest {
   }
 
   @Test
-  void publishesFilesWhileLeaderIsStillRestoringStickySessions() throws Exception {
+  void publishesFilesWhileNewLeaderIsWritingSessionsToPound() throws Exception {
     CountDownLatch taken = new CountDownLatch(1);
     cluster = new FilesCluster(directory, false, "a", "b", "c");
     cluster.nodes.hosts.get("a").prepare(TestCluster.F1).gate = taken;
@@ -521,7 +523,7 @@ class FileSetsTest {
   }
 
   @Test
-  void autoPublishesEditsAndWarnsIfOnlyOneMemberHasTheNewFiles() throws Exception {
+  void autoPublishesEditsAndWarnsWhileVersionHasOnlyOneCopy() throws Exception {
     startCluster(true, "a", "b", "w");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
@@ -555,7 +557,7 @@ class FileSetsTest {
   }
 
   @Test
-  void dryRunChangesNoFilesAndEarlierVersionCanBeRepublished() throws Exception {
+  void dryRunPublishChangesNoFilesAndEarlierVersionCanBeRepublished() throws Exception {
     startCluster(false, "a", "b", "c");
     FileSetVersion first = cluster.editAndPublish("a", "index", "one");
     cluster.editAndPublish("a", "index", "two");
@@ -578,7 +580,8 @@ class FileSetsTest {
         .succeedsWithin(AWAIT_TIMEOUT)
         .isEqualTo(FakeHost.manifest(cluster.host("c").liveFiles()));
     Hash two = Hash.of(Bytes.utf8("two").toArray());
-    assertThat(cluster.sets("c").read(SET, two, 2)).isEqualTo(Bytes.utf8("tw").toArray());
+    assertThat(cluster.sets("c").readFileContent(SET, two, 2))
+        .isEqualTo(Bytes.utf8("tw").toArray());
   }
 
   /**
@@ -586,7 +589,7 @@ class FileSetsTest {
    * new version.
    */
   @Test
-  void installsPeersVersionAfterLocalDryRunOfIdenticalFiles() throws Exception {
+  void earlierDryRunDoesNotBlockInstallingSameFilesFromPeer() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "one");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -609,7 +612,8 @@ class FileSetsTest {
     cluster.kill("c");
     cluster.host("a").edit("index", "broken");
     awaitThat("it is seen", () -> !cluster.sets("a").status().get(0).members().get(0).inSync());
-    assertThat(cluster.sets("a").restoreLastStoredVersion(SET)).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(cluster.sets("a").installLastLocallyStoredVersion(SET))
+        .succeedsWithin(AWAIT_TIMEOUT);
     assertThat(cluster.sets("a").status().get(0).members().get(0).inSync()).isTrue();
     assertThat(cluster.host("a").liveFiles()).containsEntry("index", "hello");
     assertThat(cluster.host("a").allStoredContents()).contains("broken");

@@ -44,7 +44,7 @@ final class FilesCluster implements AutoCloseable {
   /** The names of the members whose service has reloaded, in reload order. */
   final List<String> reloads = FakeHost.newReloadLog();
 
-  private final Map<String, ClusterFiles> files = new TreeMap<>();
+  private final Map<String, FileSetClusterService> files = new TreeMap<>();
   private final Path directory;
   private final boolean autoPublish;
 
@@ -95,8 +95,8 @@ final class FilesCluster implements AutoCloseable {
     FakeHost host = hosts.getOrDefault(name, new FakeHost(name, reloads));
     FakeHost.Process process = host.start(set());
     List<FileSet> sets = hosts.containsKey(name) ? List.of(set()) : List.of();
-    ClusterFiles service =
-        new ClusterFiles(
+    FileSetClusterService service =
+        new FileSetClusterService(
             sets, set -> process.reopenWith(set), process, stateDirectory(name), TUNING);
     files.put(name, service);
     return List.of(service);
@@ -114,7 +114,7 @@ final class FilesCluster implements AutoCloseable {
     return hosts.get(name);
   }
 
-  ClusterFiles sets(String name) {
+  FileSetClusterService sets(String name) {
     return files.get(name);
   }
 
@@ -201,7 +201,7 @@ final class FilesCluster implements AutoCloseable {
 
   @Override
   public void close() {
-    files.values().forEach(ClusterFiles::close);
+    files.values().forEach(FileSetClusterService::close);
     nodes.close();
   }
 }

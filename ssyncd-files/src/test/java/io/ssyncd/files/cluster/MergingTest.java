@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.files.ConflictDismissalResult;
 import io.ssyncd.files.FileSetVersion.State;
-import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import java.nio.file.Path;
@@ -82,7 +82,8 @@ class MergingTest {
   @Test
   void reportsUnpublishableFilesOnlyOnMemberThatHasThem() throws Exception {
     startCluster(true);
-    cluster.host("b").withheld = List.of(new WithheldPath("shop.key", WithheldPath.Cause.ACL));
+    cluster.host("b").withheld =
+        List.of(new UnpublishablePath("shop.key", UnpublishablePath.Cause.ACL));
     assertThat(warningTexts("b", "files-withheld")).singleElement().asString().contains("shop.key");
     assertThat(cluster.sets("b").withheldPaths().get(SET)).hasSize(1);
     assertThat(cluster.sets("a").withheldPaths().get(SET)).isEmpty();
@@ -148,12 +149,18 @@ class MergingTest {
     awaitThat(
         "b has no copy",
         () ->
-            cluster.sets("b").localSetsOrThrow().findWorker(SET).tree().displacedEdits().isEmpty());
+            cluster
+                .sets("b")
+                .localSetsOrThrow()
+                .findWorker(SET)
+                .tree()
+                .listOverwrittenLocalEdits()
+                .isEmpty());
     assertThat(cluster.host("b").conflictCopies).containsExactly(Map.of("index", "step 1"));
   }
 
   @Test
-  void rollbackWarnsMembersWhoseEditWasUndoneAndKeepsOtherEdits() throws Exception {
+  void rollbackWarnsAboutUndoneEditsAndKeepsUnrelatedEdits() throws Exception {
     startCluster(false);
     cluster.host("b").edit("index", "crash c");
     cluster.host("b").edit("draft", "pending");
@@ -192,7 +199,8 @@ class MergingTest {
     assertThat(cluster.sets("b").republishEarlierVersion(SET, 0)).succeedsWithin(AWAIT_TIMEOUT);
     awaitConflictCopyWarning("on b, the edit of one", "files restore or");
     cluster.host("b").edit("two", "draft");
-    assertThat(cluster.sets("b").restoreLastStoredVersion(SET)).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(cluster.sets("b").installLastLocallyStoredVersion(SET))
+        .succeedsWithin(AWAIT_TIMEOUT);
     awaitConflictCopyWarning("on b, the edit of two", "--last-known");
   }
 }

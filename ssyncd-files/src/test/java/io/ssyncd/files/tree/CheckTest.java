@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.files.EditsRefusedException;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.ScanDepth;
-import io.ssyncd.files.WithheldPath;
+import io.ssyncd.files.UnpublishablePath;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -74,12 +74,12 @@ class CheckTest {
     Manifest next = one.write("a.cfg", "new").collect();
     two.fetch(next, one);
 
-    two.tree().stage(8, next);
+    two.tree().stageAndCheckVersion(8, next);
 
     assertThat(two.read("a.cfg")).isEqualTo("old");
     assertThat(two.etc.resolve(".ssyncd/8/a.cfg")).hasContent("new");
     assertThat(two.etc.resolve(".ssyncd/8/b.cfg")).doesNotExist();
-    assertThat(two.tree().installVersion(8, next)).isFalse();
+    assertThat(two.tree().installVersionMergingLocalEdits(8, next)).isFalse();
     assertThat(two.read("local")).isEqualTo("mine");
     assertThat(two.names()).containsExactly("a.cfg", "b.cfg", "certs", "local");
   }
@@ -96,30 +96,30 @@ class CheckTest {
     Manifest next = two.collect();
     two.tree().markPublished(8, next);
     two.write("a.cfg", "bad");
-    assertThatThrownBy(() -> two.tree().reloadService())
+    assertThatThrownBy(() -> two.tree().runReloadCommand())
         .isInstanceOf(IOException.class)
         .hasMessageContaining("unpublished edits");
     assertThat(dir.resolve("reloads")).doesNotExist();
     two.write("a.cfg", "better");
-    two.tree().reloadService();
+    two.tree().runReloadCommand();
     assertThat(dir.resolve("reloads")).hasContent("read");
   }
 
   /** Failing the reload because of an open file would roll back a valid version on all members. */
   @Test
-  void reloadWaitsForFileOpenForWriting() throws Exception {
+  void refusesServiceReloadWhileFileIsOpenForWriting() throws Exception {
     setCheckScript("true");
     two.tree().markPublished(8, two.write("a.cfg", "new").collect());
     try (OutputStream writer = Files.newOutputStream(two.etc.resolve("next.pem"))) {
       writer.write('h');
-      assertThatThrownBy(() -> two.tree().reloadService())
+      assertThatThrownBy(() -> two.tree().runReloadCommand())
           .isInstanceOfSatisfying(
               EditsRefusedException.class, e -> assertThat(e.isFileStillBeingWritten()).isTrue())
           .hasMessageContaining(
-              WithheldPath.describe(
-                  List.of(new WithheldPath("next.pem", WithheldPath.Cause.OPEN))));
+              UnpublishablePath.describe(
+                  List.of(new UnpublishablePath("next.pem", UnpublishablePath.Cause.OPEN))));
     }
-    two.tree().reloadService();
+    two.tree().runReloadCommand();
   }
 
   /**
@@ -137,7 +137,7 @@ class CheckTest {
     assertThat(two.read("a.cfg")).isEqualTo("new");
 
     Manifest edited = two.write("a.cfg", "edited").collect();
-    two.tree().stage(9, edited);
+    two.tree().stageAndCheckVersion(9, edited);
     two.tree().markPublished(9, edited);
     assertThat(ManifestCodec.digestIgnoringTimes(two.tree().scan(ScanDepth.ALL_FILES)))
         .isEqualTo(ManifestCodec.digestIgnoringTimes(edited));
@@ -160,8 +160,8 @@ class CheckTest {
   @Test
   void reportsOutputOfFailedReload() throws Exception {
     two.reload.addAll(List.of("/bin/sh", "-c", "echo no such service; exit 5"));
-    assertThatThrownBy(() -> two.tree().reloadService())
-        .isInstanceOf(RefusedException.class)
+    assertThatThrownBy(() -> two.tree().runReloadCommand())
+        .isInstanceOf(FileSetRefusedException.class)
         .hasMessageContaining("no such service");
   }
 
@@ -174,10 +174,10 @@ class CheckTest {
     Manifest next = one.write("a.cfg", "wrong").collect();
     two.fetch(next, one);
 
-    assertThatThrownBy(() -> two.tree().stage(8, next))
+    assertThatThrownBy(() -> two.tree().stageAndCheckVersion(8, next))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.reason()).isEqualTo(RefusedException.RefusalReason.CHECK))
+            FileSetRefusedException.class,
+            e -> assertThat(e.reason()).isEqualTo(FileSetRefusedException.RefusalReason.CHECK))
         .hasMessageContaining("code 4")
         .hasMessageContaining("line 3: wrong");
     assertThat(two.read("a.cfg")).isEqualTo("good");

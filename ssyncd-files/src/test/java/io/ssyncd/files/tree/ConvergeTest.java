@@ -2,10 +2,10 @@ package io.ssyncd.files.tree;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.ScanDepth;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -74,7 +74,7 @@ class ConvergeTest {
   private static Hash digest(TestHost host) throws Exception {
     FileSetExcludeRules excludes = new FileSetExcludeRules(host.set().exclude());
     FileSetScanner reader =
-        new FileSetScanner(host.etc, host.etc, excludes, new BackgroundThrottle());
+        new FileSetScanner(host.etc, host.etc, excludes, new BulkFileWorkThrottle());
     return ManifestCodec.digestIgnoringTimes(reader.scan(ScanDepth.ALL_FILES, Set.of()).manifest());
   }
 
@@ -83,8 +83,8 @@ class ConvergeTest {
       Manifest next = one.tree().prepareForPublishing(Manifest.EMPTY, true);
       two.applyVersion(version, next, one);
       return version;
-    } catch (RefusedException e) {
-      assertThat(e.reason()).isEqualTo(RefusedException.RefusalReason.BUSY);
+    } catch (FileSetRefusedException e) {
+      assertThat(e.reason()).isEqualTo(FileSetRefusedException.RefusalReason.BUSY);
       return version - 1;
     }
   }

@@ -78,7 +78,7 @@ class DiskBlobStoreTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0, 65_535, 65_536, 65_537})
-  void storesBlobsOfAnySizeAgainAfterDirectoryIsDeleted(int size) throws Exception {
+  void recreatesDeletedBlobDirectoryWhenStoringBlob(int size) throws Exception {
     byte[] bytes = new byte[size];
     new Random(size).nextBytes(bytes);
     Hash hash = Hash.of(bytes);
@@ -153,7 +153,7 @@ class DiskBlobStoreTest {
   }
 
   @Test
-  void blobAddedByAnotherStoreInstanceIsPrunedOnlyOnSecondPass() throws Exception {
+  void blobWrittenByAnotherInstanceSurvivesFirstPruneButNotSecond() throws Exception {
     assertThat(blobs.has(HASH)).isFalse();
     new DiskBlobStore(dir.resolve("blobs"), 0).put(HASH, new ByteArrayInputStream(KEY));
     blobs.retainOnly(List.of());

@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.files.DisplacedEdit.Cause;
+import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
-import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.RefusalReason;
+import io.ssyncd.files.OverwrittenLocalEdit.Cause;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeEntry;
-import io.ssyncd.files.TreeRules;
 import io.ssyncd.testkit.ExternalCommand;
 import java.io.OutputStream;
 import java.io.RandomAccessFile;
@@ -55,7 +55,7 @@ class DiskFileSetTreeTest {
   private static void assertRefused(RefusalReason reason, String text, ThrowingCallable call) {
     assertThatThrownBy(call)
         .isInstanceOfSatisfying(
-            RefusedException.class, e -> assertThat(e.reason()).isEqualTo(reason))
+            FileSetRefusedException.class, e -> assertThat(e.reason()).isEqualTo(reason))
         .hasMessageContaining(text);
   }
 
@@ -125,7 +125,7 @@ class DiskFileSetTreeTest {
   void memberKeepsFileEditMadeWhileItWasPublishing() throws Exception {
     Manifest first = one.write("a", "1").write("b", "1").collect();
     one.write("a", "2");
-    one.tree().stage(7, first);
+    one.tree().stageAndCheckVersion(7, first);
     one.tree().markPublished(7, first);
     assertThat(one.read("a")).isEqualTo("2");
     assertThat(one.tree().liveVersion()).isEqualTo(7);
@@ -133,9 +133,9 @@ class DiskFileSetTreeTest {
         .isZero();
 
     Manifest second = one.collect();
-    one.tree().installVersion(8, second);
+    one.tree().installVersionMergingLocalEdits(8, second);
     // Version 9 above republished the content of the first version.
-    assertThat(one.tree().installVersion(9, first)).isFalse();
+    assertThat(one.tree().installVersionMergingLocalEdits(9, first)).isFalse();
     assertThat(one.read("a")).isEqualTo("1");
   }
 
@@ -220,7 +220,7 @@ class DiskFileSetTreeTest {
    * version replaces it.
    */
   @Test
-  void writeToAlreadyReplacedFileEndsUpInConflictCopy() throws Exception {
+  void conflictCopyReceivesWritesToOpenFileThatVersionReplaced() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);
     try (OutputStream writer =
         Files.newOutputStream(two.etc.resolve("a"), StandardOpenOption.APPEND)) {
@@ -319,9 +319,9 @@ class DiskFileSetTreeTest {
     two.applyVersion(7, one.collect(), one);
     Manifest next = one.write("dir/a", "2").collect();
     two.fetch(next, one);
-    two.tree().stage(8, next);
+    two.tree().stageAndCheckVersion(8, next);
     StagedTree.deleteAll(two.etc.resolve("dir"));
-    two.open(DiskWriteObserver.NONE).installVersion(8, next);
+    two.open(DiskWriteObserver.NONE).installVersionMergingLocalEdits(8, next);
     assertHostsHaveSameFiles();
   }
 
@@ -331,10 +331,10 @@ class DiskFileSetTreeTest {
     Manifest next = one.write("a", "1".repeat(3 << 20)).write("b", "2").collect();
     two.fetch(next, one);
     AtomicInteger throttleChecks = new AtomicInteger();
-    two.blobs.setThrottlingCondition(() -> throttleChecks.incrementAndGet() > 0);
+    two.blobs.throttleCpuAndDiskWhile(() -> throttleChecks.incrementAndGet() > 0);
     List<Integer> reportedProgress = new ArrayList<>();
-    two.tree().stage(7, next, reportedProgress::add);
-    two.tree().installVersion(7, next);
+    two.tree().stageAndCheckVersion(7, next, reportedProgress::add);
+    two.tree().installVersionMergingLocalEdits(7, next);
     assertThat(reportedProgress).containsExactly(1, 2);
     assertThat(throttleChecks).hasPositiveValue();
     assertHostsHaveSameFiles();
@@ -347,7 +347,7 @@ class DiskFileSetTreeTest {
     Files.delete(one.etc.resolve("out"));
 
     try (RandomAccessFile large = new RandomAccessFile(one.etc.resolve("large").toFile(), "rw")) {
-      large.setLength(TreeRules.MAX_FILE_BYTES + 1);
+      large.setLength(FileSetContentRules.MAX_FILE_BYTES + 1);
     }
     assertRefused(RefusalReason.BOUND, "large", one::collect);
   }
@@ -367,7 +367,8 @@ class DiskFileSetTreeTest {
         RefusalReason.SHRUNK,
         "not a directory",
         () -> one.tree().prepareForPublishing(before, true));
-    assertRefused(RefusalReason.SHRUNK, "not a directory", () -> one.tree().stage(7, before));
+    assertRefused(
+        RefusalReason.SHRUNK, "not a directory", () -> one.tree().stageAndCheckVersion(7, before));
     assertThat(one.etc).doesNotExist();
     assertThat(one.tree().liveVersion()).isZero();
   }
@@ -381,13 +382,13 @@ class DiskFileSetTreeTest {
     assertRefused(
         RefusalReason.OWNER,
         "no-such-user",
-        () -> one.tree().stage(7, new Manifest(List.of(unknownOwnerEntry))));
+        () -> one.tree().stageAndCheckVersion(7, new Manifest(List.of(unknownOwnerEntry))));
     assertThat(one.read("a")).isEqualTo("1");
   }
 
   /** An owner with a different local name would appear as a local edit in the next scan. */
   @Test
-  void rejectsVersionWhoseNumericFileOwnerIsANamedUserOnThisHost() throws Exception {
+  void rejectsVersionIfNumericOwnerHasUserNameOnThisHost() throws Exception {
     assumeTrue("root".equals(System.getProperty("user.name")), "only root gives files away");
     TreeEntry entry = one.write("a.cfg", "1").collect().entries().get(0);
     TreeEntry numbered =
@@ -404,7 +405,7 @@ class DiskFileSetTreeTest {
     assertRefused(
         RefusalReason.OWNER,
         "0 belongs to root",
-        () -> one.tree().stage(7, new Manifest(List.of(numbered))));
+        () -> one.tree().stageAndCheckVersion(7, new Manifest(List.of(numbered))));
   }
 
   /** Otherwise the outdated files underneath the mount point would be published to all members. */
@@ -462,17 +463,17 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void discardsStagedVersionAndReinstallsOlderVersion() throws Exception {
+  void canDiscardStagedVersionAndLaterReinstallOlderVersion() throws Exception {
     Manifest first = one.write("a", "1").collect();
     two.applyVersion(7, first, one);
     Manifest second = one.write("a", "2").collect();
     two.fetch(second, one);
-    two.tree().stage(8, second);
+    two.tree().stageAndCheckVersion(8, second);
     two.tree().discardStagedVersion(8);
     assertThat(two.etc.resolve(".ssyncd/8")).doesNotExist();
 
     two.applyVersion(9, second, one);
-    assertThat(two.tree().installVersion(7, first)).isFalse();
+    assertThat(two.tree().installVersionMergingLocalEdits(7, first)).isFalse();
     assertThat(two.read("a")).isEqualTo("1");
     assertThat(two.tree().liveVersion()).isEqualTo(7);
   }

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.files.DisplacedEdit;
-import io.ssyncd.files.DisplacedEdit.Cause;
 import io.ssyncd.files.EditsRefusedException;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.OverwrittenLocalEdit;
+import io.ssyncd.files.OverwrittenLocalEdit.Cause;
 import io.ssyncd.files.ScanDepth;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -56,7 +56,7 @@ class DisplacedTest {
   /** Returns each reported conflict copy as a string of the form "path cause content". */
   private List<String> describeConflictCopies() throws IOException {
     List<String> all = new ArrayList<>();
-    for (DisplacedEdit each : two.tree().displacedEdits()) {
+    for (OverwrittenLocalEdit each : two.tree().listOverwrittenLocalEdits()) {
       all.add(
           each.path()
               + " "
@@ -156,7 +156,7 @@ class DisplacedTest {
   }
 
   @Test
-  void rejectsConflictingVersionWhenConflictStorageIsFull() throws Exception {
+  void rejectsConflictingVersionWhenConflictCopiesReachSizeLimit() throws Exception {
     applyConflictingVersion(8, "mine");
     try (RandomAccessFile copy =
         new RandomAccessFile(two.etc.resolve(".ssyncd/aside/8/a").toFile(), "rw")) {
@@ -164,7 +164,7 @@ class DisplacedTest {
     }
     two.applyVersion(9, one.write("b", "2").collect(), one);
     assertThatThrownBy(() -> applyConflictingVersion(10, "again"))
-        .isInstanceOf(RefusedException.class)
+        .isInstanceOf(FileSetRefusedException.class)
         .hasMessageContaining("files dismiss");
     assertThat(two.read("a")).isEqualTo("again");
     two.tree().dismissConflictCopies();
@@ -175,15 +175,15 @@ class DisplacedTest {
   @Test
   void conflictCopiesMadeByOlderSsyncdReleaseAreNotReported() throws Exception {
     two.write(".ssyncd/aside/5/a", "old");
-    assertThat(two.open(DiskWriteObserver.NONE).displacedEdits()).isEmpty();
+    assertThat(two.open(DiskWriteObserver.NONE).listOverwrittenLocalEdits()).isEmpty();
     assertThat(two.tree().conflictDirectories()).hasSize(1);
   }
 
   @Test
-  void rollbackSavesUndoneEditsAndKeepsUnrelatedOnes() throws Exception {
+  void rollbackSavesUndoneEditsAsConflictCopiesAndKeepsUnrelatedEdits() throws Exception {
     two.tree().markPublished(8, two.write("a", "bad").write("new", "bad").collect());
     two.write("b", "pending");
-    two.tree().stage(7, first);
+    two.tree().stageAndCheckVersion(7, first);
     two.tree().installVersion(7, first, Cause.ROLLED_BACK, true);
     assertThat(describeConflictCopies())
         .containsExactlyInAnyOrder("a ROLLED_BACK bad", "new ROLLED_BACK bad");
@@ -192,8 +192,8 @@ class DisplacedTest {
   }
 
   @Test
-  void keepsLocalEditWhenPeerPublishesEarlierDraftOfSameFile() throws Exception {
-    two.write("a", "step 1").tree().recordEditHistory();
+  void keepsLocalEditWhenPeerPublishesContentOfEarlierLocalEdit() throws Exception {
+    two.write("a", "step 1").tree().recordLocalEditsInHistory();
     two.write("a", "step 2");
     two.applyVersion(8, one.write("a", "step 1").collect(), one);
     assertThat(two.read("a")).isEqualTo("step 2");
@@ -211,7 +211,7 @@ class DisplacedTest {
   }
 
   @Test
-  void pathCreatedOnTwoMembersKeepsOnlyPermissionsThatBothGrant() throws Exception {
+  void mergeIntersectsPermissionsWhenTwoMembersCreateSamePath() throws Exception {
     Files.setAttribute(two.write("keys/mine", "1").etc.resolve("keys"), "unix:mode", 0700);
     Files.setAttribute(one.write("keys/theirs", "1").etc.resolve("keys"), "unix:mode", 0755);
     Files.setAttribute(two.write("same", "1").etc.resolve("same"), "unix:mode", 0604);
@@ -228,7 +228,7 @@ class DisplacedTest {
    * an ordinary local edit.
    */
   @Test
-  void restoresMassDeletedFilesEvenIfVersionInstallCrashes() throws Exception {
+  void crashRecoveryFinishesRestoringFilesAfterMassDeletion() throws Exception {
     Files.delete(two.etc.resolve("a"));
     Files.delete(two.etc.resolve("b"));
     two.write("c", "foreign");
@@ -244,7 +244,7 @@ class DisplacedTest {
   @Test
   void filesLeftByInterruptedInstallAreNotTreatedAsLocalEdits() throws Exception {
     applyVersionAndCrashAt("rename b", one.write("a", "2").write("b", "2").collect());
-    two.open(DiskWriteObserver.NONE).installVersion(7, first);
+    two.open(DiskWriteObserver.NONE).installVersionMergingLocalEdits(7, first);
     assertThat(two.read("a")).isEqualTo("1");
     assertThat(describeConflictCopies()).isEmpty();
   }
@@ -285,11 +285,11 @@ class DisplacedTest {
   }
 
   @Test
-  void checkCommandValidatesNewVersionWithLocalEditsBeforeReload() throws Exception {
+  void serviceIsNotReloadedIfNewVersionPlusLocalEditsFailCheck() throws Exception {
     configureCheckAndReload();
     two.open(DiskWriteObserver.NONE);
     two.write("b", "2").applyVersion(8, one.write("a", "2").collect(), one);
-    assertThatThrownBy(two.tree()::reloadService).isInstanceOf(EditsRefusedException.class);
+    assertThatThrownBy(two.tree()::runReloadCommand).isInstanceOf(EditsRefusedException.class);
     assertThat(dir.resolve("reloaded")).doesNotExist();
   }
 
@@ -297,7 +297,7 @@ class DisplacedTest {
   void checkCommandRunsAgainForEditMadeDuringItsPreviousRun() throws Exception {
     configureCheckAndReload();
     two.write("a", "2").open(editAfterEachCheck("b", () -> "2"));
-    assertThatThrownBy(two.tree()::reloadService).isInstanceOf(EditsRefusedException.class);
+    assertThatThrownBy(two.tree()::runReloadCommand).isInstanceOf(EditsRefusedException.class);
     assertThat(dir.resolve("reloaded")).doesNotExist();
   }
 
@@ -306,7 +306,7 @@ class DisplacedTest {
     configureCheckAndReload();
     AtomicInteger checks = new AtomicInteger();
     two.write("a", "2").open(editAfterEachCheck("c", () -> "check " + checks.incrementAndGet()));
-    two.tree().reloadService();
+    two.tree().runReloadCommand();
     assertThat(checks.get()).isBetween(2, DiskFileSetTree.MAX_CHECKS);
     assertThat(dir.resolve("reloaded")).exists();
   }
@@ -334,7 +334,7 @@ class DisplacedTest {
     }
     List<String> steps = new ArrayList<>();
     two.open(steps::add).installVersion(7, first, Cause.LAST_KNOWN, false);
-    assertThat(two.tree().displacedEdits()).hasSize(20);
+    assertThat(two.tree().listOverwrittenLocalEdits()).hasSize(20);
     assertThat(steps).containsOnlyOnce("write displaced");
   }
 }

@@ -65,7 +65,7 @@ class FileSetWatcherTest {
   }
 
   @Test
-  void scanIsDueOnceChangesSettle() throws Exception {
+  void scanIsDueAfterQuietPeriodWithoutFileChanges() throws Exception {
     Files.createFile(dir.resolve("a"));
     awaitChange();
     Files.createFile(dir.resolve("b"));

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.files.FileSetContentRules;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.TreeRules;
 import io.ssyncd.testkit.ExternalCommand;
 import java.io.RandomAccessFile;
 import java.nio.file.Path;
@@ -45,7 +45,7 @@ class OnlyTest {
     two.write("b.cfg", "1").write("other/a.cfg", "1").link("out", "/etc/passwd");
     try (RandomAccessFile large =
         new RandomAccessFile(two.etc.resolve("other/large").toFile(), "rw")) {
-      large.setLength(TreeRules.MAX_TOTAL_BYTES + 1);
+      large.setLength(FileSetContentRules.MAX_TOTAL_BYTES + 1);
 
       assertThat(two.collect().byPath())
           .containsOnlyKeys("a.cfg", "x.map", "certs", "certs/deep", "certs/deep/k");

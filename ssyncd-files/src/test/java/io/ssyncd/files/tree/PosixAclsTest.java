@@ -3,11 +3,11 @@ package io.ssyncd.files.tree;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.ScanDepth;
-import io.ssyncd.files.WithheldPath;
-import io.ssyncd.files.WithheldPath.Cause;
+import io.ssyncd.files.UnpublishablePath;
+import io.ssyncd.files.UnpublishablePath.Cause;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -83,13 +83,13 @@ class PosixAclsTest {
 
     assertThat(one.collect().byPath()).containsOnlyKeys("a.cfg");
     assertThat(one.tree().pathsOmittedFromLastPublish())
-        .containsExactly(new WithheldPath("shop.key", Cause.ACL));
+        .containsExactly(new UnpublishablePath("shop.key", Cause.ACL));
     assertThatThrownBy(() -> two.tree().prepareForPublishing(one.etc, Manifest.EMPTY, false))
         .isInstanceOfSatisfying(
-            RefusedException.class,
-            e -> assertThat(e.reason()).isEqualTo(RefusedException.RefusalReason.UNSAFE))
+            FileSetRefusedException.class,
+            e -> assertThat(e.reason()).isEqualTo(FileSetRefusedException.RefusalReason.UNSAFE))
         .hasMessageContaining(
-            WithheldPath.describe(List.of(new WithheldPath("shop.key", Cause.ACL))));
+            UnpublishablePath.describe(List.of(new UnpublishablePath("shop.key", Cause.ACL))));
 
     NativeFiles.removeExtendedAttribute(key, PosixAcls.ACCESS);
     assertThat(one.collect().byPath()).containsOnlyKeys("a.cfg", "shop.key");
@@ -103,7 +103,8 @@ class PosixAclsTest {
     one.write("keys/new", "secret");
 
     assertThat(one.tree().scan(ScanDepth.CHANGED_FILES)).isEqualTo(first);
-    assertThat(one.tree().withheldPaths()).containsExactly(new WithheldPath("keys", Cause.ACL));
+    assertThat(one.tree().pathsWithheldFromPublishing())
+        .containsExactly(new UnpublishablePath("keys", Cause.ACL));
   }
 
   @Test
@@ -159,7 +160,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void deletesPrivateFilesBeforeRelaxingDirectoryPermissions() throws Exception {
+  void installDeletesFilesBeforeMakingTheirDirectoryWorldReadable() throws Exception {
     chmod(one.write("dir/secret", "1").write("dir/page", "1").etc.resolve("dir"), 0700);
     two.applyVersion(7, one.collect(), one);
     Files.delete(one.etc.resolve("dir/secret"));

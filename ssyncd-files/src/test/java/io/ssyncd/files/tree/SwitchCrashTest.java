@@ -3,10 +3,10 @@ package io.ssyncd.files.tree;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.ssyncd.files.DisplacedEdit;
-import io.ssyncd.files.DisplacedEdit.Cause;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
+import io.ssyncd.files.OverwrittenLocalEdit;
+import io.ssyncd.files.OverwrittenLocalEdit.Cause;
 import io.ssyncd.files.ScanDepth;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -68,7 +68,7 @@ class SwitchCrashTest {
                   throw new Killed();
                 }
               });
-      tree.stage(7, first);
+      tree.stageAndCheckVersion(7, first);
       assertThatThrownBy(() -> tree.installVersion(7, first, Cause.LAST_KNOWN, false))
           .isInstanceOf(Killed.class);
 
@@ -105,8 +105,8 @@ class SwitchCrashTest {
       boolean killed = false;
       DiskFileSetTree tree = two.open(crashingObserver(step));
       try {
-        tree.stage(8, next);
-        assertThat(tree.installVersion(8, next)).isTrue();
+        tree.stageAndCheckVersion(8, next);
+        assertThat(tree.installVersionMergingLocalEdits(8, next)).isTrue();
       } catch (Killed e) {
         killed = true;
       }
@@ -117,8 +117,8 @@ class SwitchCrashTest {
       // The crash occurred before the version switch began, so apply the version again.
       if (tree.liveVersion() == 7) {
         assertThat(two.read("a")).as(crashDescription).isEqualTo("edited");
-        tree.stage(8, next);
-        assertThat(tree.installVersion(8, next)).as(crashDescription).isTrue();
+        tree.stageAndCheckVersion(8, next);
+        assertThat(tree.installVersionMergingLocalEdits(8, next)).as(crashDescription).isTrue();
         found = tree.scan(ScanDepth.ALL_FILES);
       }
       assertThat(tree.liveVersion()).as(crashDescription).isEqualTo(8);
@@ -127,9 +127,9 @@ class SwitchCrashTest {
       assertThat(ManifestCodec.digestIgnoringTimes(found))
           .as(crashDescription)
           .isEqualTo(ManifestCodec.digestIgnoringTimes(one.collect()));
-      assertThat(tree.displacedEdits())
+      assertThat(tree.listOverwrittenLocalEdits())
           .as(crashDescription)
-          .extracting(DisplacedEdit::path)
+          .extracting(OverwrittenLocalEdit::path)
           .containsExactlyInAnyOrder("a", "dir/mine", "gone");
       assertThat(two.readConflictCopy(8, "a")).as(crashDescription).isEqualTo("edited");
       assertThat(two.readConflictCopy(8, "dir/mine")).as(crashDescription).isEqualTo("new");

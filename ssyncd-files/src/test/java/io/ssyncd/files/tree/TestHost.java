@@ -90,8 +90,8 @@ final class TestHost implements AutoCloseable {
    */
   boolean applyVersion(long version, Manifest next, TestHost from) throws Exception {
     fetch(next, from);
-    tree().stage(version, next);
-    return tree().installVersion(version, next);
+    tree().stageAndCheckVersion(version, next);
+    return tree().installVersionMergingLocalEdits(version, next);
   }
 
   /**

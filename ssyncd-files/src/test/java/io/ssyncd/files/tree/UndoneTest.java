@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.files.DisplacedEdit;
-import io.ssyncd.files.DisplacedEdit.Cause;
 import io.ssyncd.files.EditsRefusedException;
+import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.OverwrittenLocalEdit;
+import io.ssyncd.files.OverwrittenLocalEdit.Cause;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
@@ -66,7 +66,7 @@ class UndoneTest {
    */
   private List<String> describeUndoneChanges() throws IOException {
     List<String> all = new ArrayList<>();
-    for (DisplacedEdit each : two.tree().displacedEdits()) {
+    for (OverwrittenLocalEdit each : two.tree().listOverwrittenLocalEdits()) {
       String what =
           each.hasCopy()
               ? two.read(each.conflictCopyPath())
@@ -77,13 +77,13 @@ class UndoneTest {
   }
 
   private void rollBack(long version, Manifest edited) throws Exception {
-    two.tree().stage(7, first);
+    two.tree().stageAndCheckVersion(7, first);
     two.tree().installVersion(7, first, Cause.ROLLED_BACK, true);
     two.tree().saveRolledBackChangesAsConflictCopies(version, edited, first);
   }
 
   @Test
-  void reportsChmodAndDeletionUndoneByRollbackUntilPublishedAgain() throws Exception {
+  void reportsRolledBackChmodAndDeletionUntilTheyAreRepublished() throws Exception {
     chmod(two, "a", 0600);
     StagedTree.deleteAll(two.etc.resolve("d"));
     Manifest edited = two.collect();
@@ -99,7 +99,7 @@ class UndoneTest {
   }
 
   @Test
-  void overwrittenChmodChownAndDeletionAreReportedUntilDismissed() throws Exception {
+  void reportsChangesUndoneByFailedCheckUntilOperatorDismissesThem() throws Exception {
     assumeRoot();
     chmod(two, "a", 0600);
     Files.delete(two.etc.resolve("b"));
@@ -108,10 +108,10 @@ class UndoneTest {
     assertThat(describeUndoneChanges())
         .hasSize(3)
         .contains("a CHECK_FAILED mode 0600", "b CHECK_FAILED deleted");
-    assertThat(two.tree().displacedEdits())
+    assertThat(two.tree().listOverwrittenLocalEdits())
         .anyMatch(each -> each.undoneOwnerAndMode().contains("owner 54321:"));
     two.tree().dismissConflictCopies();
-    assertThat(two.open(DiskWriteObserver.NONE).displacedEdits()).isEmpty();
+    assertThat(two.open(DiskWriteObserver.NONE).listOverwrittenLocalEdits()).isEmpty();
   }
 
   @Test
@@ -151,10 +151,12 @@ class UndoneTest {
   }
 
   @Test
-  void reportsConflictWhenFirstInstallRecreatesLocallyDeletedFile() throws Exception {
+  void reportsConflictWhenInstallRecreatesLocallyDeletedFile() throws Exception {
     Files.delete(one.etc.resolve("a"));
     one.open(DiskWriteObserver.NONE).installVersion(7, first, Cause.CONFLICT, true);
-    assertThat(one.tree().displacedEdits()).extracting(DisplacedEdit::path).containsExactly("a");
+    assertThat(one.tree().listOverwrittenLocalEdits())
+        .extracting(OverwrittenLocalEdit::path)
+        .containsExactly("a");
   }
 
   @Test
@@ -189,7 +191,8 @@ class UndoneTest {
           }
         });
     assertThatThrownBy(() -> two.applyVersion(8, next, one)).hasMessage("crash");
-    assertThat(two.open(DiskWriteObserver.NONE).resumeInterruptedInstall()).isEqualTo(8);
+    assertThat(two.open(DiskWriteObserver.NONE).resumeInstallAndGetLastCompleteVersion())
+        .isEqualTo(8);
     assertThat(describeUndoneChanges())
         .isEqualTo(text == null ? List.of() : List.of(path + " BEING_WRITTEN late"));
   }
@@ -252,10 +255,10 @@ class UndoneTest {
     configureCheckAndReload();
     chmod(two, "d", 01777);
     two.write("b", "pending").applyVersion(8, one.write("a", "2").collect(), one);
-    two.tree().reloadService();
+    two.tree().runReloadCommand();
     assertThat(dir.resolve("reloaded")).exists();
     assertThatThrownBy(two::collect)
-        .isInstanceOf(RefusedException.class)
+        .isInstanceOf(FileSetRefusedException.class)
         .hasMessageContaining("sticky");
   }
 
@@ -272,24 +275,26 @@ class UndoneTest {
       case "link" -> two.link("odd", "/outside");
       case "large" -> {
         try (RandomAccessFile file = new RandomAccessFile(odd.toFile(), "rw")) {
-          file.setLength(TreeRules.MAX_FILE_BYTES + 1);
+          file.setLength(FileSetContentRules.MAX_FILE_BYTES + 1);
         }
       }
       case "device" ->
           assumeTrue(
               new ProcessBuilder("mknod", odd.toString(), "c", "1", "3").start().waitFor() == 0);
       case "owner" -> Files.setAttribute(two.etc.resolve("b"), "unix:uid", 54321);
-      default -> two.write("odd/".repeat(TreeRules.MAX_DEPTH + 1) + "x", "1");
+      default -> two.write("odd/".repeat(FileSetContentRules.MAX_DEPTH + 1) + "x", "1");
     }
     Manifest next = one.write("a", "2").collect();
     two.applyVersion(8, next, one);
     if (!kind.equals("owner")) {
-      assertThatThrownBy(two.tree()::reloadService).isInstanceOf(EditsRefusedException.class);
-      two.tree().stage(8, next);
+      assertThatThrownBy(two.tree()::runReloadCommand).isInstanceOf(EditsRefusedException.class);
+      two.tree().stageAndCheckVersion(8, next);
       two.tree().installVersion(8, next, Cause.CHECK_FAILED, false);
-      assertThat(two.tree().displacedEdits()).singleElement().matches(DisplacedEdit::hasCopy);
+      assertThat(two.tree().listOverwrittenLocalEdits())
+          .singleElement()
+          .matches(OverwrittenLocalEdit::hasCopy);
     }
-    two.tree().reloadService();
+    two.tree().runReloadCommand();
     assertThat(dir.resolve("reloaded")).exists();
   }
 }

@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.files.EditsRefusedException;
+import io.ssyncd.files.FileSetContentRules;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ScanDepth;
-import io.ssyncd.files.TreeRules;
-import io.ssyncd.files.WithheldPath;
-import io.ssyncd.files.WithheldPath.Cause;
+import io.ssyncd.files.UnpublishablePath;
+import io.ssyncd.files.UnpublishablePath.Cause;
 import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -106,7 +106,7 @@ class WithholdingTest {
     assertThat(tree.isScanDue()).isTrue();
     awaitFileTimes();
     tree.scan(ScanDepth.CHANGED_FILES);
-    assertThat(tree.isStableEnoughToPublish()).isTrue();
+    assertThat(tree.isUnchangedForSettleTime()).isTrue();
     return tree.prepareLastScanForPublishing(base);
   }
 
@@ -138,19 +138,19 @@ class WithholdingTest {
   void publishesOtherFilesWhileOneFileKeepsChanging() throws Exception {
     host.write("shop.pem", "new").write("run/status", "1");
     awaitEvents();
-    assertThat(tree.isStableEnoughToPublish()).isFalse();
+    assertThat(tree.isUnchangedForSettleTime()).isFalse();
 
     Manifest next = scanAfterMaxDelay(() -> host.write("run/status", "2"));
 
     assertFileContent(next, "shop.pem", "new");
     assertFileContent(next, "run/status", "0");
-    assertThat(tree.withheldPaths())
-        .containsExactly(new WithheldPath("run/status", Cause.CHANGING));
+    assertThat(tree.pathsWithheldFromPublishing())
+        .containsExactly(new UnpublishablePath("run/status", Cause.CHANGING));
 
     advanceClock(SETTLE);
     assertThat(tree.isScanDue()).isTrue();
     assertFileContent(tree.scan(ScanDepth.CHANGED_FILES), "run/status", "2");
-    assertThat(tree.withheldPaths()).isEmpty();
+    assertThat(tree.pathsWithheldFromPublishing()).isEmpty();
   }
 
   @Test
@@ -165,7 +165,7 @@ class WithholdingTest {
     assertThat(tree.isScanDue()).isTrue();
     tree.scan(ScanDepth.CHANGED_FILES);
 
-    assertThat(tree.isStableEnoughToPublish()).isTrue();
+    assertThat(tree.isUnchangedForSettleTime()).isTrue();
     assertFileContent(tree.prepareLastScanForPublishing(base), "shop.pem", "new");
     assertFileContent(tree.prepareLastScanForPublishing(base), "run/status", "0");
     assertFileContent(tree.prepareForPublishing(base, false), "run/status", "2");
@@ -196,7 +196,8 @@ class WithholdingTest {
 
       assertFileContent(next, "shop.pem", name);
       assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());
-      assertThat(tree.withheldPaths()).contains(new WithheldPath(name, Cause.CHANGING));
+      assertThat(tree.pathsWithheldFromPublishing())
+          .contains(new UnpublishablePath(name, Cause.CHANGING));
       runShell("rm -r tmp-*");
     }
   }
@@ -208,8 +209,8 @@ class WithholdingTest {
       host.write("shop.pem", "new");
       settleAndScan();
       advanceClock(SETTLE);
-      assertThat(tree.isStableEnoughToPublish()).isFalse();
-      assertThat(tree.withheldPaths()).isEmpty();
+      assertThat(tree.isUnchangedForSettleTime()).isFalse();
+      assertThat(tree.pathsWithheldFromPublishing()).isEmpty();
       assertThatThrownBy(() -> tree.prepareForPublishing(base, false))
           .hasMessageContaining("a.cfg is still");
 
@@ -217,20 +218,21 @@ class WithholdingTest {
 
       assertFileContent(next, "shop.pem", "new");
       assertFileContent(next, "a.cfg", "1");
-      assertThat(tree.withheldPaths()).containsExactly(new WithheldPath("a.cfg", Cause.OPEN));
+      assertThat(tree.pathsWithheldFromPublishing())
+          .containsExactly(new UnpublishablePath("a.cfg", Cause.OPEN));
       settleAndScan();
-      assertThat(tree.isStableEnoughToPublish()).isTrue();
+      assertThat(tree.isUnchangedForSettleTime()).isTrue();
       assertThat(tree.prepareForPublishing(base, false)).isEqualTo(next);
-      assertThat(tree.pathsOmittedFromLastPublish()).isEqualTo(tree.withheldPaths());
+      assertThat(tree.pathsOmittedFromLastPublish()).isEqualTo(tree.pathsWithheldFromPublishing());
     }
     advanceClock(MAX_DELAY.dividedBy(2));
     assertThat(tree.isScanDue()).isTrue();
     assertFileContent(tree.scan(ScanDepth.CHANGED_FILES), "a.cfg", "h");
-    assertThat(tree.withheldPaths()).isEmpty();
+    assertThat(tree.pathsWithheldFromPublishing()).isEmpty();
   }
 
   @Test
-  void reloadStopsWaitingForOpenFileAfterMaxDelay() throws Exception {
+  void serviceReloadStopsWaitingForOpenFileAfterMaxDelay() throws Exception {
     tree.close();
     host.settle = Duration.ofMinutes(10);
     host.check.add("/bin/true");
@@ -238,26 +240,27 @@ class WithholdingTest {
     try (OutputStream log = Files.newOutputStream(host.etc.resolve("log"))) {
       log.write('l');
       tree.scan(ScanDepth.CHANGED_FILES);
-      assertThatThrownBy(tree::reloadService)
+      assertThatThrownBy(tree::runReloadCommand)
           .isInstanceOfSatisfying(
               EditsRefusedException.class, e -> assertThat(e.isFileStillBeingWritten()).isTrue())
           .hasMessageContaining(
-              WithheldPath.describe(List.of(new WithheldPath("log", Cause.OPEN))));
+              UnpublishablePath.describe(List.of(new UnpublishablePath("log", Cause.OPEN))));
 
       advanceClock(MAX_DELAY);
 
-      assertThatCode(tree::reloadService).doesNotThrowAnyException();
-      assertThat(tree.isStableEnoughToPublish()).isFalse();
+      assertThatCode(tree::runReloadCommand).doesNotThrowAnyException();
+      assertThat(tree.isUnchangedForSettleTime()).isFalse();
     }
   }
 
   @Test
   void openLogFileIsLeftUnpublishedWhenItExceedsSizeLimit() throws Exception {
     try (RandomAccessFile log = new RandomAccessFile(host.etc.resolve("log").toFile(), "rw")) {
-      log.setLength(TreeRules.MAX_FILE_BYTES + 1);
+      log.setLength(FileSetContentRules.MAX_FILE_BYTES + 1);
 
       assertThat(scanAfterMaxDelay(() -> {})).isEqualTo(base);
-      assertThat(tree.withheldPaths()).containsExactly(new WithheldPath("log", Cause.OPEN));
+      assertThat(tree.pathsWithheldFromPublishing())
+          .containsExactly(new UnpublishablePath("log", Cause.OPEN));
     }
   }
 
@@ -270,11 +273,13 @@ class WithholdingTest {
 
     assertFileContent(next, "shop.pem", "new\n");
     assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());
-    assertThat(tree.withheldPaths())
+    assertThat(tree.pathsWithheldFromPublishing())
         .containsExactlyInAnyOrder(
-            new WithheldPath("a\\x1Bb", Cause.NAME),
-            new WithheldPath("caf\\xE9.html", FileNameEncoding.causeForUndecodableName(Cause.NAME)),
-            new WithheldPath("link", FileNameEncoding.causeForUndecodableName(Cause.TARGET)));
+            new UnpublishablePath("a\\x1Bb", Cause.NAME),
+            new UnpublishablePath(
+                "caf\\xE9.html", FileNameEncoding.localeCauseIfNotUtf8OrElse(Cause.NAME)),
+            new UnpublishablePath(
+                "link", FileNameEncoding.localeCauseIfNotUtf8OrElse(Cause.TARGET)));
     assertThatThrownBy(() -> other.tree().prepareForPublishing(host.etc, base, false))
         .as("--from takes all or nothing")
         .hasMessageContaining("caf\\xE9.html");
@@ -287,9 +292,10 @@ class WithholdingTest {
     Manifest next = tree.scan(ScanDepth.CHANGED_FILES);
 
     assertThat(next.byPath().keySet()).contains("ids").noneMatch(path -> path.contains("4913"));
-    assertThat(tree.withheldPaths())
+    assertThat(tree.pathsWithheldFromPublishing())
         .containsExactlyInAnyOrder(
-            new WithheldPath("4913", Cause.RESERVED), new WithheldPath("ids/4913", Cause.RESERVED));
+            new UnpublishablePath("4913", Cause.RESERVED),
+            new UnpublishablePath("ids/4913", Cause.RESERVED));
     assertThat(new FileSetExcludeRules(List.of("4913")).isExcludedOnlyAsVimTempFile("ids/4913"))
         .isFalse();
   }
@@ -301,13 +307,13 @@ class WithholdingTest {
     Manifest next = other.collect();
 
     host.fetch(next, other);
-    tree.stage(8, next);
-    tree.installVersion(8, next);
+    tree.stageAndCheckVersion(8, next);
+    tree.installVersionMergingLocalEdits(8, next);
 
     runShell("test \"$(cat run/caf* run/a*b | wc -l)\" = 2; test ! -e run/status");
     assertThat(tree.scan(ScanDepth.CHANGED_FILES)).isEqualTo(next);
-    assertThat(tree.withheldPaths())
-        .map(WithheldPath::path)
+    assertThat(tree.pathsWithheldFromPublishing())
+        .map(UnpublishablePath::path)
         .containsExactly("run/a\\x09b", "run/caf\\xE9");
   }
 

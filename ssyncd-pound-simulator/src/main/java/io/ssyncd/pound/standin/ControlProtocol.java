@@ -95,7 +95,7 @@ public final class ControlProtocol {
       case "stall" -> setStalled(true);
       case "resume" -> setStalled(false);
       case "stall-after" -> {
-        pound.stallAfterWrites(tokens.nextInt());
+        pound.stallAfterSessionWrites(tokens.nextInt());
         yield "ok";
       }
       case "restart-worker" -> {
@@ -115,9 +115,9 @@ public final class ControlProtocol {
         pound.addSession(at[0], at[1], key, tokens.nextInt());
         yield "ok";
       }
-      case "request" -> "ok " + pound.simulateClientRequest(at[0], at[1], key);
+      case "request" -> "ok " + pound.routeClientRequestToBackend(at[0], at[1], key);
       case "emergency" -> {
-        pound.simulateEmergencyBackendResponse(at[0], at[1], key);
+        pound.simulateEmergencyBackendResponseWithKey(at[0], at[1], key);
         yield "ok";
       }
       case "touch" -> pound.refreshSession(at[0], at[1], key) ? "ok" : "err no such session";

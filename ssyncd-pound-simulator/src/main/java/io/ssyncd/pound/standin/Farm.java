@@ -55,8 +55,8 @@ public record Farm(String name, List<Listener> listeners, List<Service> globalSe
    * @param backends the backends in file order, including redirects
    * @param emergency the backend used when all others are down, or null; it has no id, so its
    *     sessions are reported as backend 0 with its own address
-   * @param path the URL path prefix; if empty, {@link #urlPrefixInListener} derives it from the
-   *     service's position
+   * @param path the URL path prefix; if empty, {@link #urlPrefixAsListenerService} derives it from
+   *     the service's position
    */
   public record Service(
       String name,
@@ -90,7 +90,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globalSe
     /**
      * Returns the URL path prefix of this service when it is at the given position in a listener.
      */
-    public String urlPrefixInListener(int position) {
+    public String urlPrefixAsListenerService(int position) {
       return path.isEmpty() ? "/s" + position + "/" : path;
     }
 
@@ -98,7 +98,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globalSe
      * Returns the URL path prefix of this service when it is at the given position among the global
      * services.
      */
-    public String urlPrefixAmongGlobalServices(int position) {
+    public String urlPrefixAsGlobalService(int position) {
       return path.isEmpty() ? "/g" + position + "/" : path;
     }
   }

@@ -54,7 +54,7 @@ public final class Main {
       clock.set(longOption(options, "clock", 0));
     }
     PoundSimulator pound = start(options, clock);
-    var unused = pound.crashFuture().thenAccept(Main::exitAsSimulatedCrash);
+    var unused = pound.crashReasonFuture().thenAccept(Main::exitAsSimulatedCrash);
     serveCommands(pound, clock);
     pound.close();
     System.exit(0);
@@ -82,9 +82,9 @@ public final class Main {
       return PoundSimulator.start(
           farm, Path.of(options.getOrDefault("dir", "/tmp")), simulatorOptions);
     } catch (PoundCfgException e) {
-      throw exit(CONFIGURATION, String.valueOf(e.getMessage()));
+      throw printErrorAndExit(CONFIGURATION, String.valueOf(e.getMessage()));
     } catch (IOException | IllegalArgumentException e) {
-      throw exit(SOFTWARE, e.toString());
+      throw printErrorAndExit(SOFTWARE, e.toString());
     }
   }
 
@@ -96,7 +96,7 @@ public final class Main {
       return name == null ? farm : new Farm(name, farm.listeners(), farm.globalServices());
     }
     if (name == null) {
-      throw exit(USAGE, "Specify --config or --farm.");
+      throw printErrorAndExit(USAGE, "Specify --config or --farm.");
     }
     return Farm.ofSpec(name, options.getOrDefault("spec", "2x300"));
   }
@@ -128,7 +128,7 @@ public final class Main {
     Map<String, String> options = new HashMap<>();
     for (int i = 0; i < args.length; i += 2) {
       if (!args[i].startsWith("--") || i + 1 == args.length) {
-        throw exit(USAGE, "Unknown argument, or option without a value: " + args[i]);
+        throw printErrorAndExit(USAGE, "Unknown argument, or option without a value: " + args[i]);
       }
       options.put(args[i].substring(2), args[i + 1]);
     }
@@ -140,7 +140,7 @@ public final class Main {
     try {
       return text == null ? defaultValue : Long.parseLong(text);
     } catch (NumberFormatException e) {
-      throw exit(USAGE, "--" + name + " must be a number.");
+      throw printErrorAndExit(USAGE, "--" + name + " must be a number.");
     }
   }
 
@@ -148,7 +148,7 @@ public final class Main {
    * Prints the message and exits the JVM. The method never returns. It declares an exception as its
    * return type so that callers can write {@code throw exit(...)} to satisfy the compiler.
    */
-  private static IllegalStateException exit(int status, String message) {
+  private static IllegalStateException printErrorAndExit(int status, String message) {
     System.err.println(message);
     System.exit(status);
     return new IllegalStateException(message);

@@ -28,7 +28,7 @@ public final class PoundCfgWriter {
     farm.listeners().forEach(writer::appendListener);
     for (int s = 0; s < farm.globalServices().size(); s++) {
       Service global = farm.globalServices().get(s);
-      writer.appendService(0, global, global.urlPrefixAmongGlobalServices(s));
+      writer.appendService(0, global, global.urlPrefixAsGlobalService(s));
     }
     return writer.out.toString();
   }
@@ -39,7 +39,7 @@ public final class PoundCfgWriter {
     appendLine(1, "Port " + Math.max(1, listener.port()));
     for (int s = 0; s < listener.services().size(); s++) {
       Service service = listener.services().get(s);
-      appendService(1, service, service.urlPrefixInListener(s));
+      appendService(1, service, service.urlPrefixAsListenerService(s));
     }
     appendLine(0, "End");
   }

@@ -12,9 +12,9 @@ import java.util.function.LongSupplier;
 
 /**
  * Simulates the session socket and session tables of Pound 2.8a.15 started with {@code -s}. There
- * is no HTTP; call {@link #simulateClientRequest} to simulate a client. The simulator sends the
- * same bytes as Pound and crashes on the same inputs. After a crash all connections are closed,
- * {@link #crashFuture} completes with the reason, and calls that use the session tables throw
+ * is no HTTP; call {@link #routeClientRequestToBackend} to simulate a client. The simulator sends
+ * the same bytes as Pound and crashes on the same inputs. After a crash all connections are closed,
+ * {@link #crashReasonFuture} completes with the reason, and calls that use the session tables throw
  * {@link IllegalStateException}.
  *
  * <p>Thread-safe. As in Pound, calls that send a session event block while the connected client is
@@ -128,7 +128,7 @@ public final class PoundSimulator implements Closeable {
    * Returns a future that completes with the reason when the simulator crashes. It never completes
    * after a normal close.
    */
-  public CompletableFuture<String> crashFuture() {
+  public CompletableFuture<String> crashReasonFuture() {
     return crashReason.copy();
   }
 
@@ -152,8 +152,8 @@ public final class PoundSimulator implements Closeable {
    *
    * @return the index of the chosen backend, or -1 if none is available
    */
-  public int simulateClientRequest(int listener, int service, byte[] key) {
-    return requireService(listener, service).simulateClientRequest(key);
+  public int routeClientRequestToBackend(int listener, int service, byte[] key) {
+    return requireService(listener, service).routeClientRequestToBackend(key);
   }
 
   /** Refreshes an existing session. Returns false if the key has no session. */
@@ -162,13 +162,13 @@ public final class PoundSimulator implements Closeable {
   }
 
   /** Simulates a response from the service's Emergency backend that carries a session key. */
-  public void simulateEmergencyBackendResponse(int listener, int service, byte[] key) {
-    requireService(listener, service).simulateEmergencyBackendResponse(key);
+  public void simulateEmergencyBackendResponseWithKey(int listener, int service, byte[] key) {
+    requireService(listener, service).simulateEmergencyBackendResponseWithKey(key);
   }
 
   /** Adds or replaces a session, like {@code poundctl -N}. The key is truncated to 127 bytes. */
   public void addSession(int listener, int service, byte[] key, int backend) {
-    byte[] cut = ServiceTable.truncateKey(key);
+    byte[] cut = SimulatedServiceSessionTable.truncateKey(key);
     requireServiceWithBackend(listener, service, backend).add(cut, backend, 0);
   }
 
@@ -247,7 +247,7 @@ public final class PoundSimulator implements Closeable {
    * sessions.
    */
   public String digestOfSessions() {
-    return SimulatorSessionTables.digest(sessions());
+    return SimulatorSessionTables.orderIndependentDigest(sessions());
   }
 
   /** Returns the simulator's counters without blocking. */
@@ -264,8 +264,8 @@ public final class PoundSimulator implements Closeable {
    * Stops reading from the socket after the given number of further session writes, to interrupt a
    * bulk write.
    */
-  public void stallAfterWrites(long additionalWrites) {
-    requireLiveWorker().stallAfterWrites(additionalWrites);
+  public void stallAfterSessionWrites(long additionalWrites) {
+    requireLiveWorker().stallAfterSessionWrites(additionalWrites);
   }
 
   /**
@@ -292,16 +292,17 @@ public final class PoundSimulator implements Closeable {
     return worker;
   }
 
-  private ServiceTable requireService(int listener, int service) {
-    ServiceTable found = requireLiveWorker().tables().service(listener, service);
+  private SimulatedServiceSessionTable requireService(int listener, int service) {
+    SimulatedServiceSessionTable found = requireLiveWorker().tables().service(listener, service);
     if (found == null) {
       throw new IllegalArgumentException("no service " + listener + "/" + service);
     }
     return found;
   }
 
-  private ServiceTable requireServiceWithBackend(int listener, int service, int backend) {
-    ServiceTable found = requireService(listener, service);
+  private SimulatedServiceSessionTable requireServiceWithBackend(
+      int listener, int service, int backend) {
+    SimulatedServiceSessionTable found = requireService(listener, service);
     if (!found.hasBackend(backend)) {
       throw new IllegalArgumentException(
           "no backend " + backend + " in service " + listener + "/" + service);

@@ -82,7 +82,7 @@ final class ReceiveBuffer {
   }
 
   /** Returns the next request, or null if more bytes must arrive first. */
-  @Nullable Request next() throws PoundCrashException {
+  @Nullable PoundRequestFrame next() throws PoundCrashException {
     int available = end - start;
     if (available == 0 || available < readFrameLengthField()) {
       return null;
@@ -90,8 +90,10 @@ final class ReceiveBuffer {
     FrameFieldReader in = new FrameFieldReader(start + ACTION_OFFSET);
     int action = in.readUnsignedByte();
     in.skip(in.readUnsignedByte());
-    Request request =
-        action == Request.SYNC_REQUEST ? createDumpRequest() : in.readSessionFields(action);
+    PoundRequestFrame request =
+        action == PoundRequestFrame.SYNC_REQUEST
+            ? createDumpRequest()
+            : in.readSessionFields(action);
     int used = in.at - start;
     if (used > available) {
       throw new PoundCrashException(
@@ -115,16 +117,17 @@ final class ReceiveBuffer {
     return request;
   }
 
-  private static Request createDumpRequest() {
-    return new Request(Request.SYNC_REQUEST, 0, 0, 0, null, false, 0);
+  private static PoundRequestFrame createDumpRequest() {
+    return new PoundRequestFrame(PoundRequestFrame.SYNC_REQUEST, 0, 0, 0, null, false, 0);
   }
 
   /** Returns the frame's length field, computed from signed bytes as Pound does. */
   private int readFrameLengthField() {
-    return signedByteAt(start + LENGTH_OFFSET) | (signedByteAt(start + LENGTH_OFFSET + 1) << 8);
+    return signedByteAtOrZero(start + LENGTH_OFFSET)
+        | (signedByteAtOrZero(start + LENGTH_OFFSET + 1) << 8);
   }
 
-  private int signedByteAt(int offset) {
+  private int signedByteAtOrZero(int offset) {
     return offset < end ? bytes[offset] : 0;
   }
 
@@ -137,26 +140,26 @@ final class ReceiveBuffer {
     }
 
     int readUnsignedByte() {
-      return signedByteAt(at++) & 0xff;
+      return signedByteAtOrZero(at++) & 0xff;
     }
 
     void skip(int count) {
       at += count;
     }
 
-    Request readSessionFields(int action) {
+    PoundRequestFrame readSessionFields(int action) {
       int listener = (int) readLittleEndian(4);
       int service = (int) readLittleEndian(4);
       int backend = (int) readLittleEndian(4);
       byte[] key = readLengthPrefixed();
-      boolean withContent = action == 2 || action == 4 || action == Request.SESS_WRITE;
+      boolean withContent = action == 2 || action == 4 || action == PoundRequestFrame.SESS_WRITE;
       byte[] content = withContent ? readLengthPrefixed() : null;
       long lastAccess = withContent ? readLittleEndian(8) : 0;
       byte[] text =
           key.length == 0
               ? null
-              : simulateReadingAsCString(key, content == null ? 0 : content.length);
-      return new Request(
+              : readAsCStringWithPoundOverread(key, content == null ? 0 : content.length);
+      return new PoundRequestFrame(
           action,
           listener,
           service,
@@ -183,10 +186,10 @@ final class ReceiveBuffer {
     }
   }
 
-  private static byte[] simulateReadingAsCString(byte[] field, int backendAddressLength) {
-    byte[] text = ServiceTable.truncateAtFirstNul(field);
+  private static byte[] readAsCStringWithPoundOverread(byte[] field, int backendAddressLength) {
+    byte[] text = SimulatedServiceSessionTable.truncateAtFirstNul(field);
     boolean ended = text.length < field.length;
-    return ended || !exactlyFillsMallocBlock(field.length)
+    return ended || !leavesNoRoomForNulInMallocBlock(field.length)
         ? text
         : appendHeapGarbage(text, backendAddressLength);
   }
@@ -195,7 +198,7 @@ final class ReceiveBuffer {
    * Returns whether a string of this size fills its heap block exactly, leaving no zero byte after
    * it. glibc's malloc allocates blocks of 24 + 16n usable bytes.
    */
-  private static boolean exactlyFillsMallocBlock(int stringLength) {
+  private static boolean leavesNoRoomForNulInMallocBlock(int stringLength) {
     return stringLength >= 24 && stringLength % 16 == 8;
   }
 

@@ -14,16 +14,16 @@ import java.util.function.Consumer;
  */
 final class SimulatedPoundWorker implements Closeable {
   private final SimulatorSessionTables tables;
-  private final SyncStream stream;
+  private final SimulatorSessionEventStream stream;
   private final SimulatorRequestHandler handler;
-  private final SyncServer server;
+  private final SimulatorSessionSocketServer server;
   private final ScheduledThreadPoolExecutor sweeper;
 
   private SimulatedPoundWorker(
       SimulatorSessionTables tables,
-      SyncStream stream,
+      SimulatorSessionEventStream stream,
       SimulatorRequestHandler handler,
-      SyncServer server,
+      SimulatorSessionSocketServer server,
       ScheduledThreadPoolExecutor sweeper) {
     this.tables = tables;
     this.stream = stream;
@@ -44,7 +44,7 @@ final class SimulatedPoundWorker implements Closeable {
       SplittableRandom random,
       Consumer<String> onCrash)
       throws IOException {
-    SyncStream stream = new SyncStream(farm.name());
+    SimulatorSessionEventStream stream = new SimulatorSessionEventStream(farm.name());
     SimulatorSessionTables tables =
         new SimulatorSessionTables(farm, stream, options.clock(), random);
     SimulatorRequestHandler handler = new SimulatorRequestHandler(tables, stream);
@@ -54,8 +54,8 @@ final class SimulatedPoundWorker implements Closeable {
           sweeper.shutdownNow();
           onCrash.accept(reason);
         };
-    SyncServer server =
-        new SyncServer(
+    SimulatorSessionSocketServer server =
+        new SimulatorSessionSocketServer(
             socket, stream, handler, new ReceiveBuffer(options.simulateWriteCost()), end);
     SimulatedPoundWorker worker =
         new SimulatedPoundWorker(tables, stream, handler, server, sweeper);
@@ -89,7 +89,7 @@ final class SimulatedPoundWorker implements Closeable {
 
   int expireSessions() {
     int expiredCount = 0;
-    for (ServiceTable service : tables.allServices()) {
+    for (SimulatedServiceSessionTable service : tables.allServices()) {
       expiredCount += service.deleteExpiredSessions();
     }
     return expiredCount;
@@ -99,21 +99,21 @@ final class SimulatedPoundWorker implements Closeable {
     server.setStalled(stalled);
   }
 
-  void stallAfterWrites(long additionalWrites) {
-    server.stallAfterWrites(additionalWrites);
+  void stallAfterSessionWrites(long additionalWrites) {
+    server.stallAfterSessionWrites(additionalWrites);
   }
 
   PoundSimulator.Stats stats() {
     return new PoundSimulator.Stats(
         stream.connectionCount(),
         stream.isClientSubscribedToEvents(),
-        stream.isDisabledBySendFailure(),
+        stream.areEventsDisabledBySendFailure(),
         stream.isSendBlocked(),
         stream.sentFrameCount(),
         handler.dumpRequestCount(),
         handler.storedSessionCount(),
         handler.droppedWriteFrameCount(),
-        handler.ignoredFrameCount());
+        handler.unsupportedFrameCount());
   }
 
   @Override

@@ -2,7 +2,7 @@ package io.ssyncd.pound.standin;
 
 /**
  * Sends the session events (add, update, delete) of a simulated Pound service. Implemented by
- * {@link SyncStream}.
+ * {@link SimulatorSessionEventStream}.
  */
 interface SimulatorEventSender {
   int ADD = 2;

@@ -8,21 +8,21 @@ import java.util.concurrent.atomic.LongAdder;
  */
 final class SimulatorRequestHandler {
   private final SimulatorSessionTables tables;
-  private final SyncStream stream;
+  private final SimulatorSessionEventStream stream;
   private final LongAdder dumps = new LongAdder();
   private final LongAdder writes = new LongAdder();
   private final LongAdder dropped = new LongAdder();
   private final LongAdder ignored = new LongAdder();
 
-  SimulatorRequestHandler(SimulatorSessionTables tables, SyncStream stream) {
+  SimulatorRequestHandler(SimulatorSessionTables tables, SimulatorSessionEventStream stream) {
     this.tables = tables;
     this.stream = stream;
   }
 
-  void handle(Request request) throws PoundCrashException {
+  void handle(PoundRequestFrame request) throws PoundCrashException {
     switch (request.action()) {
-      case Request.SYNC_REQUEST -> sendDump();
-      case Request.SESS_WRITE -> handleWrite(request);
+      case PoundRequestFrame.SYNC_REQUEST -> sendDump();
+      case PoundRequestFrame.SESS_WRITE -> storeSessionFromWriteFrame(request);
       default -> ignored.increment();
     }
   }
@@ -35,7 +35,7 @@ final class SimulatorRequestHandler {
   private void sendDump() {
     dumps.increment();
     stream.setSubscribed(true);
-    for (ServiceTable service : tables.servicesOfAllListeners()) {
+    for (SimulatedServiceSessionTable service : tables.servicesOfAllListeners()) {
       for (Session s : service.sessions()) {
         stream.sendEvent(
             SimulatorEventSender.ADD,
@@ -49,7 +49,7 @@ final class SimulatorRequestHandler {
     }
   }
 
-  private void handleWrite(Request request) throws PoundCrashException {
+  private void storeSessionFromWriteFrame(PoundRequestFrame request) throws PoundCrashException {
     boolean before = stream.isClientSubscribedToEvents();
     stream.setSubscribed(false);
     byte[] key = request.key();
@@ -63,13 +63,14 @@ final class SimulatorRequestHandler {
     stream.setSubscribed(before);
   }
 
-  private void storeSession(Request request, byte[] key) throws PoundCrashException {
-    int listener = toListIndex(request.listener());
+  private void storeSession(PoundRequestFrame request, byte[] key) throws PoundCrashException {
+    int listener = clampNegativeIdToZero(request.listener());
     if (!tables.hasListener(listener)) {
       dropped.increment();
       return;
     }
-    ServiceTable service = tables.service(listener, toListIndex(request.service()));
+    SimulatedServiceSessionTable service =
+        tables.service(listener, clampNegativeIdToZero(request.service()));
     if (service == null) {
       throw new PoundCrashException(
           "received a WRITE frame for service "
@@ -77,7 +78,7 @@ final class SimulatorRequestHandler {
               + ", which does not exist in listener "
               + listener);
     }
-    int backend = toListIndex(request.backend());
+    int backend = clampNegativeIdToZero(request.backend());
     if (!service.hasBackend(backend)) {
       dropped.increment();
     } else if (service.add(key, backend, request.lastAccess())) {
@@ -88,7 +89,7 @@ final class SimulatorRequestHandler {
   }
 
   /** Converts an id to a list index as Pound does, where a negative id selects index 0. */
-  private static int toListIndex(int id) {
+  private static int clampNegativeIdToZero(int id) {
     return Math.max(0, id);
   }
 
@@ -114,7 +115,7 @@ final class SimulatorRequestHandler {
   }
 
   /** Returns the number of frames that were neither SYNC_REQUEST nor WRITE. */
-  long ignoredFrameCount() {
+  long unsupportedFrameCount() {
     return ignored.sum();
   }
 }

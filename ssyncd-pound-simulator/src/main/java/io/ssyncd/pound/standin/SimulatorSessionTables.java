@@ -18,22 +18,23 @@ import org.jspecify.annotations.Nullable;
  * the set of services never changes.
  */
 final class SimulatorSessionTables {
-  private final List<List<ServiceTable>> listeners = new ArrayList<>();
-  private final List<ServiceTable> globals = new ArrayList<>();
+  private final List<List<SimulatedServiceSessionTable>> listeners = new ArrayList<>();
+  private final List<SimulatedServiceSessionTable> globals = new ArrayList<>();
 
   SimulatorSessionTables(
       Farm farm, SimulatorEventSender eventSender, LongSupplier clock, SplittableRandom random) {
     for (Farm.Listener listener : farm.listeners()) {
-      List<ServiceTable> services = new ArrayList<>();
+      List<SimulatedServiceSessionTable> services = new ArrayList<>();
       for (Farm.Service service : listener.services()) {
         services.add(
-            new ServiceTable(
+            new SimulatedServiceSessionTable(
                 listeners.size(), services.size(), service, eventSender, clock, random.split()));
       }
       listeners.add(services);
     }
     for (Farm.Service service : farm.globalServices()) {
-      globals.add(new ServiceTable(0, 0, service, eventSender, clock, random.split()));
+      globals.add(
+          new SimulatedServiceSessionTable(0, 0, service, eventSender, clock, random.split()));
     }
   }
 
@@ -45,11 +46,12 @@ final class SimulatorSessionTables {
    * Returns the service at the given indexes, or null if there is none. Listener -1 selects the
    * global services.
    */
-  @Nullable ServiceTable service(int listener, int service) {
+  @Nullable SimulatedServiceSessionTable service(int listener, int service) {
     if (listener != -1 && !hasListener(listener)) {
       return null;
     }
-    List<ServiceTable> services = listener == -1 ? globals : listeners.get(listener);
+    List<SimulatedServiceSessionTable> services =
+        listener == -1 ? globals : listeners.get(listener);
     return service >= 0 && service < services.size() ? services.get(service) : null;
   }
 
@@ -57,27 +59,27 @@ final class SimulatorSessionTables {
    * Returns the services of all listeners in the order in which Pound dumps them. Global services,
    * which are outside any listener, are excluded.
    */
-  List<ServiceTable> servicesOfAllListeners() {
-    List<ServiceTable> all = new ArrayList<>();
+  List<SimulatedServiceSessionTable> servicesOfAllListeners() {
+    List<SimulatedServiceSessionTable> all = new ArrayList<>();
     listeners.forEach(all::addAll);
     return all;
   }
 
   /** Returns the services of all listeners, followed by the global services. */
-  List<ServiceTable> allServices() {
-    List<ServiceTable> all = servicesOfAllListeners();
+  List<SimulatedServiceSessionTable> allServices() {
+    List<SimulatedServiceSessionTable> all = servicesOfAllListeners();
     all.addAll(globals);
     return all;
   }
 
   int sessionCount() {
-    return allServices().stream().mapToInt(ServiceTable::size).sum();
+    return allServices().stream().mapToInt(SimulatedServiceSessionTable::size).sum();
   }
 
   /** Returns the sessions in dump order, without those of global services. */
   List<Session> sessions() {
     List<Session> all = new ArrayList<>();
-    for (ServiceTable service : servicesOfAllListeners()) {
+    for (SimulatedServiceSessionTable service : servicesOfAllListeners()) {
       all.addAll(service.sessions());
     }
     return all;
@@ -87,7 +89,7 @@ final class SimulatorSessionTables {
    * Returns an order-independent SHA-256 digest of the sessions' ids, keys, addresses and last
    * access times, truncated to 32 hex digits.
    */
-  static String digest(List<Session> sessions) {
+  static String orderIndependentDigest(List<Session> sessions) {
     List<Session> sorted = new ArrayList<>(sessions);
     sorted.sort(
         Comparator.comparingInt(Session::listener)

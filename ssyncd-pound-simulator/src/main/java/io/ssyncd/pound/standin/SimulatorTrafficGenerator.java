@@ -19,7 +19,7 @@ final class SimulatorTrafficGenerator {
   /** How long the traffic thread sleeps when it is ahead of schedule. */
   private static final long SLEEP_NANOS = 1_000_000;
 
-  private final List<ServiceTable> services;
+  private final List<SimulatedServiceSessionTable> services;
   private final String prefix;
   private final int distinct;
 
@@ -41,7 +41,7 @@ final class SimulatorTrafficGenerator {
 
   void generateRequests(int count) {
     for (int i = 0; i < count; i++) {
-      simulateNthRequest(i);
+      simulateClientRequest(i);
     }
   }
 
@@ -70,7 +70,7 @@ final class SimulatorTrafficGenerator {
           LockSupport.parkNanos(SLEEP_NANOS);
         }
         for (; made < due && !done.isDone(); made++) {
-          simulateNthRequest(made);
+          simulateClientRequest(made);
         }
       }
       done.complete(made);
@@ -79,9 +79,9 @@ final class SimulatorTrafficGenerator {
     }
   }
 
-  private void simulateNthRequest(long number) {
+  private void simulateClientRequest(long number) {
     long key = number % distinct;
-    ServiceTable service = services.get((int) (key % services.size()));
-    service.simulateClientRequest((prefix + key).getBytes(StandardCharsets.ISO_8859_1));
+    SimulatedServiceSessionTable service = services.get((int) (key % services.size()));
+    service.routeClientRequestToBackend((prefix + key).getBytes(StandardCharsets.ISO_8859_1));
   }
 }

@@ -92,7 +92,7 @@ class PoundCfgTest {
   }
 
   @Test
-  void writtenConfigurationRoundTrips() throws Exception {
+  void farmIsUnchangedAfterWritingAndParsingPoundCfg() throws Exception {
     Farm farm =
         new Farm(
             "f1",
@@ -133,7 +133,7 @@ class PoundCfgTest {
   }
 
   @Test
-  void farmBuiltFromShorthandStringGivesEachBackendItsOwnAddress() throws PoundCfgException {
+  void parsesFarmSpecAndGeneratesBackendAddresses() throws PoundCfgException {
     Farm farm = Farm.ofSpec("f1", "2x300,3x60/1x5");
 
     assertThat(farm.listeners()).hasSize(2);

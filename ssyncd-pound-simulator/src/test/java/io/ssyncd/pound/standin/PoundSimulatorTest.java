@@ -81,7 +81,7 @@ class PoundSimulatorTest {
     try (SocketChannel client = connect(pound)) {
       client.write(ByteBuffer.wrap(HexFormat.of().parseHex("ff".repeat(40))));
 
-      assertThat(pound.crashFuture().get(10, TimeUnit.SECONDS)).contains("bytes of a frame");
+      assertThat(pound.crashReasonFuture().get(10, TimeUnit.SECONDS)).contains("bytes of a frame");
       assertThat(client.read(ByteBuffer.allocate(1))).isNegative();
     }
     assertThat(pound.isAlive()).isFalse();
@@ -110,13 +110,13 @@ class PoundSimulatorTest {
         SocketChannel client = connect(pound)) {
       Awaitility.await().until(() -> pound.stats().connections() == 1);
       pound.setBackendDisabled(0, 0, 0, true);
-      pound.simulateClientRequest(0, 0, key("nobody serves this"));
+      pound.routeClientRequestToBackend(0, 0, key("nobody serves this"));
       assertThat(pound.sessionCount()).isZero();
 
       pound.restartWorker();
 
       assertThat(client.read(ByteBuffer.allocate(1))).isNegative();
-      pound.simulateClientRequest(0, 0, key("a"));
+      pound.routeClientRequestToBackend(0, 0, key("a"));
       assertThat(pound.sessionCount()).isEqualTo(1);
     }
   }
@@ -126,8 +126,8 @@ class PoundSimulatorTest {
     try (PoundSimulator pound = start(farm("f1", service(60, 3)))) {
       pound.addSession(0, 0, key("a"), 2);
       pound.addSession(0, 0, key("b"), 1);
-      assertThat(pound.simulateClientRequest(0, 0, key("a"))).isEqualTo(2);
-      assertThat(pound.simulateClientRequest(0, 0, key("b"))).isEqualTo(1);
+      assertThat(pound.routeClientRequestToBackend(0, 0, key("a"))).isEqualTo(2);
+      assertThat(pound.routeClientRequestToBackend(0, 0, key("b"))).isEqualTo(1);
     }
   }
 
@@ -142,9 +142,9 @@ class PoundSimulatorTest {
   void idleSessionsAreDeletedByFirstExpiryRunAfterTtl() throws IOException {
     try (PoundSimulator pound = start(farm("f1", service(60, 1)))) {
       clock.set(1_000);
-      pound.simulateClientRequest(0, 0, key("old"));
+      pound.routeClientRequestToBackend(0, 0, key("old"));
       clock.set(1_060);
-      pound.simulateClientRequest(0, 0, key("young"));
+      pound.routeClientRequestToBackend(0, 0, key("young"));
       assertThat(pound.expireSessions()).isZero();
       clock.set(1_061);
       assertThat(pound.expireSessions()).isEqualTo(1);
@@ -160,7 +160,7 @@ class PoundSimulatorTest {
             .withSweepInterval(Duration.ofMillis(20));
     try (PoundSimulator pound =
         PoundSimulator.start(farm("f1", service(60, 1)), directory, often)) {
-      pound.simulateClientRequest(0, 0, key("a"));
+      pound.routeClientRequestToBackend(0, 0, key("a"));
       clock.advance(62);
 
       Awaitility.await().until(() -> pound.sessionCount() == 0);
@@ -171,8 +171,8 @@ class PoundSimulatorTest {
   void serviceCreatesNoSessionsWhenStickinessIsOffOrTtlIsNegative() throws IOException {
     Farm.Service none = new Farm.Service("n", SimulatorSessionType.NONE, "", 0, List.of(BACKEND));
     try (PoundSimulator pound = start(farm("f1", none, service(-1, 1)))) {
-      pound.simulateClientRequest(0, 0, key("a"));
-      pound.simulateClientRequest(0, 1, key("a"));
+      pound.routeClientRequestToBackend(0, 0, key("a"));
+      pound.routeClientRequestToBackend(0, 1, key("a"));
 
       assertThat(pound.sessionCount()).isZero();
       assertThatThrownBy(() -> pound.generateTraffic(1, "t")).hasMessageContaining("no service");
@@ -217,7 +217,7 @@ class PoundSimulatorTest {
       client.write(ByteBuffer.wrap(SYNC));
       Awaitility.await().until(() -> pound.stats().listening());
 
-      pound.simulateClientRequest(-1, 0, key("a"));
+      pound.routeClientRequestToBackend(-1, 0, key("a"));
 
       assertThat(read(client, 40))
           .isEqualTo(
@@ -243,7 +243,7 @@ class PoundSimulatorTest {
             Farm.Backend.of("10.0.0.7", 80));
     try (PoundSimulator pound = start(farm("f1", service))) {
       clock.set(9);
-      pound.simulateEmergencyBackendResponse(0, 0, key("a"));
+      pound.simulateEmergencyBackendResponseWithKey(0, 0, key("a"));
 
       assertThat(pound.sessions()).containsExactly(new Session(0, 0, 0, key("a"), "10.0.0.7", 9));
       assertThat(pound.deleteSessionsOfBackend(0, 0, 0)).isZero();

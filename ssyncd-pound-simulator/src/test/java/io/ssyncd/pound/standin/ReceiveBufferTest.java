@@ -30,10 +30,10 @@ class ReceiveBufferTest {
 
   private ReceiveBuffer buffer = new ReceiveBuffer(false);
 
-  private List<Request> appendAndParse(byte[] bytes) throws PoundCrashException {
+  private List<PoundRequestFrame> appendAndParse(byte[] bytes) throws PoundCrashException {
     buffer.append(ByteBuffer.wrap(bytes));
-    List<Request> requests = new ArrayList<>();
-    for (Request r = buffer.next(); r != null; r = buffer.next()) {
+    List<PoundRequestFrame> requests = new ArrayList<>();
+    for (PoundRequestFrame r = buffer.next(); r != null; r = buffer.next()) {
       requests.add(r);
     }
     return requests;
@@ -58,10 +58,10 @@ class ReceiveBufferTest {
   @ValueSource(booleans = {false, true})
   void parsesConsecutiveCompleteFrames(boolean moves) throws PoundCrashException {
     buffer = new ReceiveBuffer(moves);
-    List<Request> requests = appendAndParse(join(WRITE, SYNC, WRITE));
+    List<PoundRequestFrame> requests = appendAndParse(join(WRITE, SYNC, WRITE));
 
-    assertThat(requests).extracting(Request::action).containsExactly(5, 1, 5);
-    Request write = requests.get(0);
+    assertThat(requests).extracting(PoundRequestFrame::action).containsExactly(5, 1, 5);
+    PoundRequestFrame write = requests.get(0);
     assertThat(write.service()).isEqualTo(3);
     assertThat(write.backend()).isEqualTo(1);
     assertThat(write.key()).containsExactly('k', '1');
@@ -107,7 +107,7 @@ class ReceiveBufferTest {
   @Test
   void parserWaitsForMoreBytesWhenLengthFieldIsTooLarge() throws PoundCrashException {
     assertThat(appendAndParse(withByte(WRITE, 3, 50))).isEmpty();
-    assertThat(appendAndParse(SYNC)).extracting(Request::action).containsExactly(5, 1);
+    assertThat(appendAndParse(SYNC)).extracting(PoundRequestFrame::action).containsExactly(5, 1);
   }
 
   @Test

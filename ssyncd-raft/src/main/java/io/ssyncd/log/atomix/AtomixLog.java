@@ -103,7 +103,7 @@ public final class AtomixLog implements ReplicatedLog {
     }
     LocalRaftMember member =
         new RaftMemberFactory(config, tuning, partitionFilter, disk).open(machine, listener);
-    member.peers.setOwnStatusMessage(statusMessage);
+    member.peers.setLocalStatusMessage(statusMessage);
     member.setSuccessorRanking(successorRanking);
     localMember = member;
     Questions registeredHandler = requestHandler;
@@ -113,7 +113,7 @@ public final class AtomixLog implements ReplicatedLog {
     try {
       member.start();
     } catch (RuntimeException | TimeoutException e) {
-      member.abort("startup failed");
+      member.stopAbruptly("startup failed");
       throw new LogRefusedException(
           "The Raft log in " + config.directory() + " failed to start: " + e, e);
     }
@@ -214,7 +214,7 @@ public final class AtomixLog implements ReplicatedLog {
   }
 
   @Override
-  public boolean wasElectedAfterTimeout() {
+  public boolean wasElectedAfterElectionTimeout() {
     LocalRaftMember member = localMember;
     return member != null && !member.raftServer.wasLeadershipTakeoverRequestedRecently();
   }
@@ -295,12 +295,12 @@ public final class AtomixLog implements ReplicatedLog {
       return member.members();
     }
     return config.members().entrySet().stream()
-        .map(each -> describeConfiguredMember(each.getKey(), each.getValue()))
+        .map(each -> logMemberFromConfig(each.getKey(), each.getValue()))
         .toList();
   }
 
   /** Describes a member from the configuration alone, before any contact with it. */
-  private LogMember describeConfiguredMember(String name, LogConfig.MemberAddress address) {
+  private LogMember logMemberFromConfig(String name, LogConfig.MemberAddress address) {
     boolean self = name.equals(config.member());
     return new LogMember(
         name,
@@ -342,7 +342,7 @@ public final class AtomixLog implements ReplicatedLog {
     statusMessage = newStatusMessage.clone();
     LocalRaftMember member = localMember;
     if (member != null) {
-      member.peers.setOwnStatusMessage(newStatusMessage);
+      member.peers.setLocalStatusMessage(newStatusMessage);
     }
   }
 
@@ -399,7 +399,7 @@ public final class AtomixLog implements ReplicatedLog {
   public void abort() {
     LocalRaftMember member = localMember;
     if (member != null) {
-      member.abort("the Raft log was stopped without a clean shutdown");
+      member.stopAbruptly("the Raft log was stopped without a clean shutdown");
     }
   }
 

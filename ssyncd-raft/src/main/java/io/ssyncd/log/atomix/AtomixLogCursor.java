@@ -59,11 +59,11 @@ final class AtomixLogCursor implements LogCursor {
       return CompletableFuture.failedFuture(
           new LogUnavailableException("the Raft log is not running"));
     }
-    return open.readLogOnRaftThread(from -> readSlice(from, open.commitIndex()))
+    return open.readLogOnRaftThread(from -> readNextCommittedEntries(from, open.commitIndex()))
         .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  private LogSlice readSlice(RaftLog raftLog, long commitIndex) {
+  private LogSlice readNextCommittedEntries(RaftLog raftLog, long commitIndex) {
     RaftLogReader currentReader = reader;
     if (currentReader == null) {
       currentReader = raftLog.openReader(1, JournalReader.Mode.ALL);

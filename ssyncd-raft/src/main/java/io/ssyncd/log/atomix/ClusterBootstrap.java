@@ -4,7 +4,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.atomix.codec.LastEntry;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.peers.RaftPeerProber;
-import io.ssyncd.log.atomix.roster.ClusterInfo;
+import io.ssyncd.log.atomix.roster.ClusterStateResponse;
 import io.ssyncd.log.atomix.roster.LostLogGuard;
 import io.ssyncd.log.atomix.roster.Membership;
 import java.time.Duration;
@@ -47,7 +47,7 @@ final class ClusterBootstrap {
   private final Membership membership;
   private final EmbeddedRaftServer raftServer;
   private final ScheduledExecutorService thread;
-  private final Map<String, ClusterInfo> responses = new HashMap<>();
+  private final Map<String, ClusterStateResponse> responses = new HashMap<>();
   private volatile boolean joined;
   private volatile @Nullable String waitReason;
 
@@ -71,13 +71,14 @@ final class ClusterBootstrap {
   void start() {
     transport.registerHandler(
         SUBJECT,
-        (from, bytes) -> raftServer.clusterJoiner().clusterInfo().thenApply(ClusterInfo::encode));
+        (from, bytes) ->
+            raftServer.clusterJoiner().clusterInfo().thenApply(ClusterStateResponse::encode));
     if (raftServer.clusterJoiner().hasJoined()) {
       joined = true;
     } else if (config.members().size() == 1) {
       completeJoin(null, LastEntry.EMPTY, 0);
     } else {
-      thread.execute(this::pollMembers);
+      thread.execute(this::pollClusterInfoUntilJoined);
     }
   }
 
@@ -94,11 +95,11 @@ final class ClusterBootstrap {
   }
 
   /** Returns whether this member has formed or joined its cluster. */
-  boolean hasJoined() {
+  boolean hasJoinedCluster() {
     return joined;
   }
 
-  private void pollMembers() {
+  private void pollClusterInfoUntilJoined() {
     if (joined || thread.isShutdown()) {
       return;
     }
@@ -111,7 +112,8 @@ final class ClusterBootstrap {
               .whenCompleteAsync((bytes, error) -> onClusterInfoResponse(other, bytes), thread);
     }
     var unused =
-        thread.schedule(this::pollMembers, POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+        thread.schedule(
+            this::pollClusterInfoUntilJoined, POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   private List<String> otherMembers(Iterable<String> members) {
@@ -133,7 +135,7 @@ final class ClusterBootstrap {
       if (bytes == null) {
         responses.remove(respondingMember);
       } else {
-        responses.put(respondingMember, ClusterInfo.decode(bytes));
+        responses.put(respondingMember, ClusterStateResponse.decode(bytes));
         tryToJoinOrFormCluster();
       }
     } catch (IllegalArgumentException e) {
@@ -144,10 +146,10 @@ final class ClusterBootstrap {
   }
 
   private void tryToJoinOrFormCluster() {
-    ClusterInfo newestInfo =
+    ClusterStateResponse newestInfo =
         responses.values().stream()
-            .filter(ClusterInfo::isClusterFormed)
-            .max(Comparator.comparing((ClusterInfo one) -> one.configuration().index()))
+            .filter(ClusterStateResponse::isClusterFormed)
+            .max(Comparator.comparing((ClusterStateResponse one) -> one.configuration().index()))
             .orElse(null);
     if (newestInfo != null) {
       joinExistingCluster(newestInfo);
@@ -157,7 +159,7 @@ final class ClusterBootstrap {
     }
   }
 
-  private void joinExistingCluster(ClusterInfo newestInfo) {
+  private void joinExistingCluster(ClusterStateResponse newestInfo) {
     membership.replaceIfNewer(newestInfo.memberList());
     String self = config.member();
     if (!newestInfo.configuration().memberTypes().containsKey(self)) {
@@ -170,10 +172,10 @@ final class ClusterBootstrap {
     }
   }
 
-  private void rejoinAsVoter(ClusterInfo newestInfo) {
+  private void rejoinAsVoter(ClusterStateResponse newestInfo) {
     List<String> voters = otherMembers(newestInfo.configuration().voters());
     int needed = Math.min(voters.size(), (voters.size() + 1) / 2 + 1);
-    List<ClusterInfo> voterResponses =
+    List<ClusterStateResponse> voterResponses =
         voters.stream().map(responses::get).filter(java.util.Objects::nonNull).toList();
     if (voterResponses.size() < needed) {
       waitReason =
@@ -185,10 +187,10 @@ final class ClusterBootstrap {
     }
     LastEntry catchUpTarget =
         voterResponses.stream()
-            .map(ClusterInfo::lastEntry)
+            .map(ClusterStateResponse::lastEntry)
             .max(Comparator.naturalOrder())
             .orElse(LastEntry.EMPTY);
-    long term = voterResponses.stream().mapToLong(ClusterInfo::term).max().orElse(0);
+    long term = voterResponses.stream().mapToLong(ClusterStateResponse::term).max().orElse(0);
     log.info(
         "{} is rejoining with an empty Raft log. It votes normally again once it has copied the log"
             + " up to entry {}.",
@@ -197,7 +199,8 @@ final class ClusterBootstrap {
     completeJoin(newestInfo, catchUpTarget, term);
   }
 
-  private void completeJoin(@Nullable ClusterInfo clusterInfo, LastEntry catchUpTarget, long term) {
+  private void completeJoin(
+      @Nullable ClusterStateResponse clusterInfo, LastEntry catchUpTarget, long term) {
     joined = true;
     waitReason = null;
     raftServer

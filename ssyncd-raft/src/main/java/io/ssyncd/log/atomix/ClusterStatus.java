@@ -62,7 +62,7 @@ final class ClusterStatus {
    */
   LogStatus status() {
     RaftRoleLeaderAndTerm view = raftServer.roleLeaderAndTerm();
-    long appliedIndex = raftServer.computeAppliedIndex(applied.get());
+    long appliedIndex = raftServer.computeLastAppliedLogIndex(applied.get());
     return new LogStatus(
         view.role(),
         view.leader(),
@@ -119,6 +119,6 @@ final class ClusterStatus {
         self ? raftState.role() : remoteRole,
         self || peers.isReachable(name),
         self ? ClockOffset.NONE : peers.clockOffset(name),
-        self ? peers.ownStatusMessage() : peer == null ? null : peer.statusMessage());
+        self ? peers.localStatusMessage() : peer == null ? null : peer.statusMessage());
   }
 }

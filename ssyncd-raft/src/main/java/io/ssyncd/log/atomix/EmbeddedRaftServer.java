@@ -24,11 +24,11 @@ import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.CheckQuorum;
 import io.ssyncd.log.atomix.guard.CommitIndexAdvancer;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
-import io.ssyncd.log.atomix.guard.ConfigurationTracker;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
-import io.ssyncd.log.atomix.guard.GuardedProtocol;
 import io.ssyncd.log.atomix.guard.LeakedReaderCloser;
-import io.ssyncd.log.atomix.guard.LivenessWatchdog;
+import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
+import io.ssyncd.log.atomix.guard.RaftStallWatchdog;
+import io.ssyncd.log.atomix.guard.SafetyEnforcingRaftProtocol;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.roster.LostLogGuard;
 import io.ssyncd.log.atomix.roster.MemberListChange;
@@ -40,7 +40,7 @@ import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.server.RaftMessaging;
 import io.ssyncd.log.atomix.server.RaftStateReader;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
-import io.ssyncd.log.atomix.storage.GuardedLogWriter;
+import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.IdleLogReaderAdvancer;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.SnapshotTaker;
@@ -75,7 +75,7 @@ final class EmbeddedRaftServer {
 
   private final ServerContext context;
   private final VoteAndAckFiles ledgers;
-  private final GuardedLogWriter.LogWriteComponents guards;
+  private final DurabilityTrackingLogWriter.LogWriteComponents guards;
   private final ServerThread thread;
   private final SnapshotTaker snapshots;
   private final ClusterJoiner joinState;
@@ -112,7 +112,7 @@ final class EmbeddedRaftServer {
       Membership membership,
       LastContactTracker lastContact,
       VoteAndAckFiles voteAndAckFiles,
-      GuardedLogWriter.LogWriteComponents logWriteComponents,
+      DurabilityTrackingLogWriter.LogWriteComponents logWriteComponents,
       Predicate<String> isReachable,
       Function<PendingOperation, CompletableFuture<ProposalResponse.Success>> submitOperation,
       Consumer<RaftRoleLeaderAndTerm> onViewChanged) {}
@@ -130,8 +130,8 @@ final class EmbeddedRaftServer {
     ledgers = dependencies.voteAndAckFiles();
     guards = dependencies.logWriteComponents();
     LostLogGuard lostLog = new LostLogGuard(config);
-    GuardedProtocol protocol =
-        new GuardedProtocol(
+    SafetyEnforcingRaftProtocol protocol =
+        new SafetyEnforcingRaftProtocol(
             new RaftServerCommunicator(
                 LogFiles.PREFIX,
                 WireFormat.serializer(),
@@ -160,9 +160,9 @@ final class EmbeddedRaftServer {
     context.setHeartbeatInterval(config.heartbeat());
     context.setSessionTimeout(tuning.sessionTimeout());
     thread = new ServerThread(context);
-    ConfigurationTracker configurations = new ConfigurationTracker(config, context);
+    RaftConfigurationTracker configurations = new RaftConfigurationTracker(config, context);
     CommitIndexNotifier commitNotifier =
-        new CommitIndexNotifier(context, protocol::sendAppendBypassingAtomix);
+        new CommitIndexNotifier(context, protocol::sendAppendWithoutLogSync);
     eligibility =
         new ElectionEligibility(
             context,
@@ -172,7 +172,7 @@ final class EmbeddedRaftServer {
             commitNotifier,
             dependencies.lastContact());
     protocol.setElectionEligibility(eligibility);
-    context.setCommitListener(commitNotifier::onCommit);
+    context.setCommitListener(commitNotifier::sendCommitIndexToFollowers);
     joinState =
         new ClusterJoiner(
             context,
@@ -205,14 +205,14 @@ final class EmbeddedRaftServer {
             () -> started && !joinState.hasJoined(),
             snapshots::lastLocallyTakenSnapshotIndex);
     LeakedReaderCloser readers = new LeakedReaderCloser(context);
-    LivenessWatchdog liveness =
-        new LivenessWatchdog(
+    RaftStallWatchdog liveness =
+        new RaftStallWatchdog(
             context,
             dependencies.lastContact(),
             dependencies.isReachable(),
             () ->
                 eligibility.mayStandForElection()
-                    && dependencies.transport().reasonPeerRejectedThisHostAsNonMember() == null);
+                    && dependencies.transport().membershipRejectionReason() == null);
     CommitIndexAdvancer commits =
         new CommitIndexAdvancer(
             context, dependencies.lastContact(), eligibility.leaderAppenderAccess());
@@ -306,7 +306,7 @@ final class EmbeddedRaftServer {
 
   private void storeAcknowledgedIndexIfFsyncDisabled() {
     try {
-      guards.ackRecorder().recordAcknowledgedIndexIfFsyncDisabled();
+      guards.ackRecorder().storeLastIndexAsAckedIfFsyncDisabled();
     } catch (IOException e) {
       throw guards
           .fatalErrorHandler()
@@ -343,7 +343,7 @@ final class EmbeddedRaftServer {
    * Returns the log index up to which the local state machine is up to date, see {@link
    * RaftStateReader#computeLastAppliedLogIndex}.
    */
-  long computeAppliedIndex(long stateMachineIndex) {
+  long computeLastAppliedLogIndex(long stateMachineIndex) {
     return stateReader.computeLastAppliedLogIndex(stateMachineIndex);
   }
 
@@ -398,7 +398,7 @@ final class EmbeddedRaftServer {
   }
 
   /** Closes the files immediately, without an orderly transition to the inactive Raft role. */
-  void abort(Duration timeout) {
+  void stopAbruptly(Duration timeout) {
     ShutdownSequence shutdown = new ShutdownSequence("the Raft server of " + name);
     shutDownOnRaftThread(shutdown, () -> closeFiles(shutdown), timeout);
     shutdown.logAndReturnFirstFailure();

@@ -41,7 +41,8 @@ final class ForceNewCluster {
    * @param lastLogIndex the last index of the log
    * @throws LogRefusedException if the files cannot be read or written
    */
-  static void rewriteMembership(LogConfig config, long lastLogIndex) throws LogRefusedException {
+  static void makeLocalMemberTheOnlyMember(LogConfig config, long lastLogIndex)
+      throws LogRefusedException {
     try {
       ChecksummedFile members =
           new ChecksummedFile(config.directory(), "members", MemberList.MAX_BYTES);
@@ -87,7 +88,7 @@ final class ForceNewCluster {
             config.member());
       }
       catchUpFile.delete();
-      FirstPeerAutoJoin.autoAddedPeerNameFile(config).delete();
+      PairModeJoinHandler.firstPeerNameFile(config).delete();
       log.warn(
           "{} continues as the only member of cluster {} from log entry {}. The previous members"
               + " were {}.",

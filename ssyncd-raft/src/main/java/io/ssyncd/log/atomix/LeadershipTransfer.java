@@ -58,7 +58,7 @@ final class LeadershipTransfer {
               if (error != null) {
                 elected.completeExceptionally(error);
               } else {
-                awaitLeader(successor, elected);
+                pollUntilSuccessorIsLeader(successor, elected);
               }
             });
     return elected
@@ -81,13 +81,13 @@ final class LeadershipTransfer {
     return cause.getMessage() == null ? cause.toString() : cause.getMessage();
   }
 
-  private void awaitLeader(String successor, CompletableFuture<Void> elected) {
+  private void pollUntilSuccessorIsLeader(String successor, CompletableFuture<Void> elected) {
     if (successor.equals(member.raftServer.roleLeaderAndTerm().leader())) {
       elected.complete(null);
     } else if (!elected.isDone() && !member.probeThread.isShutdown()) {
       var unused =
           member.probeThread.schedule(
-              () -> awaitLeader(successor, elected),
+              () -> pollUntilSuccessorIsLeader(successor, elected),
               POLL_INTERVAL.toMillis(),
               TimeUnit.MILLISECONDS);
     }

@@ -13,7 +13,7 @@ import io.ssyncd.log.atomix.base.AppliedIndex;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
-import io.ssyncd.log.atomix.base.LogCounters;
+import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import io.ssyncd.log.atomix.base.ShutdownSequence;
 import io.ssyncd.log.atomix.client.ClientSessionRequests;
@@ -35,7 +35,7 @@ import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.AckRecordingDisk;
 import io.ssyncd.log.atomix.storage.DiskSpaceMonitor;
-import io.ssyncd.log.atomix.storage.GuardedLogWriter;
+import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.LeaderChangeLogger;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
@@ -78,7 +78,7 @@ final class LocalRaftMember {
   private final LastContactTracker lastContact = new LastContactTracker();
   private final AtomicBoolean stopped = new AtomicBoolean();
   private final DiskSpaceMonitor diskSpaceMonitor;
-  final LogCounters counters = new LogCounters();
+  final RaftLogEventCounters counters = new RaftLogEventCounters();
   private volatile RaftRoleLeaderAndTerm lastView = RaftRoleLeaderAndTerm.NONE;
   private volatile Comparator<LogMember> successorRanking = LeadershipTransfer.BY_NAME;
   final ScheduledExecutorService probeThread;
@@ -162,7 +162,7 @@ final class LocalRaftMember {
                 membership,
                 lastContact,
                 ledgers,
-                new GuardedLogWriter.LogWriteComponents(
+                new DurabilityTrackingLogWriter.LogWriteComponents(
                     preallocator, logEnd, ledger, syncer, counters, halt),
                 peers::isReachable,
                 proposals::submit,
@@ -200,7 +200,7 @@ final class LocalRaftMember {
     clusterBootstrap.start();
     if (config.pairing().isPresent()) {
       transport.enableJoinRequests(
-          new FirstPeerAutoJoin(config, membership, this::changeMembershipWithoutForce));
+          new PairModeJoinHandler(config, membership, this::changeMembershipWithoutForce));
     }
     log.info("{} listens on {} for other members.", config.member(), transport.boundAddress());
   }
@@ -244,7 +244,7 @@ final class LocalRaftMember {
     String failure = transport.connectionFailure(member);
     RaftPeer peer = peers.peer(member);
     LogConfig.MemberAddress address = membership.memberList().members().get(member);
-    if (peer == null || address == null || !peer.isOnlyOutboundDirectionBlocked()) {
+    if (peer == null || address == null || !peer.isBlockedOnlyTowardsPeer()) {
       return failure;
     }
     return (failure == null ? "the other member does not respond" : failure)
@@ -269,7 +269,7 @@ final class LocalRaftMember {
           + config.self().text()
           + "` on a current member";
     }
-    String refused = transport.reasonPeerRejectedThisHostAsNonMember();
+    String refused = transport.membershipRejectionReason();
     if (refused == null || raftServer.roleLeaderAndTerm().leader() != null) {
       return clusterBootstrap.reasonNotJoinedYet();
     }
@@ -367,15 +367,15 @@ final class LocalRaftMember {
    * free for reuse, even if another thread started the shutdown after a fatal error.
    */
   void stop(String reason) {
-    stopUnlessAlreadyStopped(reason, () -> raftServer.stop(STOP_TIMEOUT));
+    stopComponentsOnce(reason, () -> raftServer.stop(STOP_TIMEOUT));
   }
 
   /** Like {@link #stop}, but aborts the Raft server instead of shutting it down cleanly. */
-  void abort(String reason) {
-    stopUnlessAlreadyStopped(reason, () -> raftServer.abort(STOP_TIMEOUT));
+  void stopAbruptly(String reason) {
+    stopComponentsOnce(reason, () -> raftServer.stopAbruptly(STOP_TIMEOUT));
   }
 
-  private void stopUnlessAlreadyStopped(String reason, Runnable stopServer) {
+  private void stopComponentsOnce(String reason, Runnable stopServer) {
     synchronized (stopped) {
       if (stopped.compareAndSet(false, true)) {
         stopComponents(reason, stopServer);

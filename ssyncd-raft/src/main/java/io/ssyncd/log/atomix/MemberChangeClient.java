@@ -103,7 +103,7 @@ final class MemberChangeClient {
               MemberChangeResult.notLeader("the membership cannot be changed without a quorum"));
     } else if (pending.change() instanceof MemberListChange.Remove remove
         && remove.name().equals(leader)) {
-      response = transferLeadershipFrom(leader);
+      response = transferLeadershipBeforeRemoving(leader);
     } else if (leader.equals(config.member())) {
       response = validateAndPropose(pending.change(), pending.force());
     } else {
@@ -165,7 +165,7 @@ final class MemberChangeClient {
             () -> sendToLeader(pending, lastError), RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  private CompletableFuture<MemberChangeResult> transferLeadershipFrom(String leader) {
+  private CompletableFuture<MemberChangeResult> transferLeadershipBeforeRemoving(String leader) {
     LeadershipTransfer transfer = new LeadershipTransfer(config, member);
     String successor = transfer.rankSuccessors(leader).stream().findFirst().orElse(null);
     if (successor == null) {

@@ -66,9 +66,9 @@ final class RaftMemberFactory {
     requireFreeSpace(space);
     VoteAndAckFiles ledgers = VoteAndAckFiles.open(config.directory());
     try {
-      long last = files.verifyAndRecover(ledgers);
+      long last = files.verifyFilesAndRecoverLastIndex(ledgers);
       if (config.pairing().filter(LogConfig.Pairing::alone).isPresent()) {
-        ForceNewCluster.rewriteMembership(config, last);
+        ForceNewCluster.makeLocalMemberTheOnlyMember(config, last);
       }
       return open(
           ledgers, new LogEndTracker(ledgers.acks().acknowledgedTerm(), last), machine, listener);

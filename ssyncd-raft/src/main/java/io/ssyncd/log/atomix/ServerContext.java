@@ -17,11 +17,11 @@ import io.atomix.utils.concurrent.ThreadContextFactory;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
 import io.ssyncd.log.atomix.disk.VoteLedger;
-import io.ssyncd.log.atomix.storage.ConfigurationStore;
-import io.ssyncd.log.atomix.storage.GuardedLogWriter;
+import io.ssyncd.log.atomix.storage.ChecksummedRaftConfigurationStore;
+import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
+import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.IndexedRaftLog;
 import io.ssyncd.log.atomix.storage.SnapshotTaker;
-import io.ssyncd.log.atomix.storage.SyncedSnapshotStore;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -29,8 +29,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An Atomix Raft context that replaces Atomix's storage with ssyncd's own: {@link VoteLedger} for
- * votes, {@link SyncedSnapshotStore} for snapshots, and {@link ConfigurationStore} for the
- * membership.
+ * votes, {@link CrashSafeSnapshotStore} for snapshots, and {@link
+ * ChecksummedRaftConfigurationStore} for the membership.
  *
  * <p>Snapshots are taken by {@link SnapshotTaker} and not by Atomix. Atomix would take one every 10
  * s when a segment is compactable, hold it in memory for another 10 to 20 s, and keep it even if it
@@ -52,9 +52,9 @@ public final class ServerContext extends RaftContext {
   private final VoteLedger votes;
   private final FatalErrorHandler halt;
   private final @Nullable IndexedRaftLog log;
-  private final @Nullable GuardedLogWriter writer;
-  private final @Nullable SyncedSnapshotStore snapshots;
-  private final @Nullable ConfigurationStore members;
+  private final @Nullable DurabilityTrackingLogWriter writer;
+  private final @Nullable CrashSafeSnapshotStore snapshots;
+  private final @Nullable ChecksummedRaftConfigurationStore members;
   private @Nullable Runnable commitListener;
 
   ServerContext(
@@ -66,22 +66,23 @@ public final class ServerContext extends RaftContext {
       PrimitiveTypeRegistry types,
       ThreadContextFactory threads,
       VoteLedger votes,
-      GuardedLogWriter.LogWriteComponents guards) {
+      DurabilityTrackingLogWriter.LogWriteComponents guards) {
     super(name, self, membership, protocol, storage, types, threads, true);
     this.votes = votes;
     this.halt = guards.fatalErrorHandler();
     this.log = new IndexedRaftLog(super.getLog());
     try {
       this.writer =
-          new GuardedLogWriter(super.getLogWriter(), getLogReader(), this::getCommitIndex, guards);
+          new DurabilityTrackingLogWriter(
+              super.getLogWriter(), getLogReader(), this::getCommitIndex, guards);
     } catch (IOException e) {
       close();
       throw new UncheckedIOException(e);
     }
     Path directory = storage.directory().toPath();
     this.snapshots =
-        new SyncedSnapshotStore(storage, () -> SegmentFiles.syncDirectory(directory), halt);
-    this.members = new ConfigurationStore(storage);
+        new CrashSafeSnapshotStore(storage, () -> SegmentFiles.syncDirectory(directory), halt);
+    this.members = new ChecksummedRaftConfigurationStore(storage);
     ThreadContext idle = new SingleThreadContext("raft-load-" + name);
     highLoadMonitor = new AlwaysHighLoadMonitor(idle);
     idle.close();

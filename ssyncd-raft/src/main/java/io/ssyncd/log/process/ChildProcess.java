@@ -54,7 +54,8 @@ public final class ChildProcess implements AutoCloseable {
             .exceptionally(
                 expired -> {
                   // A kill can take a second, which must not delay the JDK's shared timer thread.
-                  var unusedKill = CompletableFuture.supplyAsync(this::kill);
+                  var unusedKill =
+                      CompletableFuture.supplyAsync(this::tryKillWithTrackedDescendants);
                   return false;
                 });
   }
@@ -63,7 +64,7 @@ public final class ChildProcess implements AutoCloseable {
    * Returns whether the timeout of {@link #killAfter} has expired. The result becomes true before
    * the program is killed.
    */
-  public boolean hasTimedOut() {
+  public boolean hasKillTimeoutExpired() {
     return watchdog.isCompletedExceptionally();
   }
 
@@ -72,7 +73,7 @@ public final class ChildProcess implements AutoCloseable {
    *
    * @return false if a tracked process may still be running
    */
-  public boolean kill() {
+  public boolean tryKillWithTrackedDescendants() {
     if (tracker != null) {
       return tracker.kill(process);
     }
@@ -85,8 +86,8 @@ public final class ChildProcess implements AutoCloseable {
    *
    * @return false if a tracked process may still be running
    */
-  public boolean killRemainingDescendants() {
-    return tracker == null || tracker.killOrphans();
+  public boolean tryKillRemainingDescendants() {
+    return tracker == null || tracker.tryKillAllOrphans();
   }
 
   /**
@@ -102,7 +103,7 @@ public final class ChildProcess implements AutoCloseable {
   public void close() {
     if (!released) {
       disableAutomaticKill();
-      boolean unused = kill();
+      boolean unused = tryKillWithTrackedDescendants();
     }
   }
 }

@@ -81,8 +81,9 @@ public final class ProcessLauncher {
   }
 
   /**
-   * Makes {@link ChildProcess#kill} also kill every process that the program starts. This changes
-   * the environment as {@link ProcessTracker#addTrackingVariableTo} describes.
+   * Makes {@link ChildProcess#tryKillWithTrackedDescendants} also kill every process that the
+   * program starts. This changes the environment as {@link ProcessTracker#addTrackingVariableTo}
+   * describes.
    */
   public ProcessLauncher trackDescendants() {
     trackDescendants = true;

@@ -78,7 +78,7 @@ public final class Authority {
             "-ext",
             "ku:critical=keyCertSign,cRLSign",
             "-ext",
-            "san=uri:" + MemberName.authorityUri(cluster));
+            "san=uri:" + MemberName.caCertificateUri(cluster));
     writeCertificateAndKeyFiles(directory, CERTIFICATE, KEY, generated);
     return new Authority(cluster, generated.certificate, generated.key);
   }
@@ -98,7 +98,7 @@ public final class Authority {
         throw new CertificateException(
             "the certificate is not a CA that `ssyncd tls init` created");
       }
-      String cluster = names.get(0).substring(MemberName.authorityUri("").length());
+      String cluster = names.get(0).substring(MemberName.caCertificateUri("").length());
       return new Authority(
           cluster,
           certificate,

@@ -27,7 +27,7 @@ public record MemberName(String cluster, String member) {
   }
 
   /** Returns the subject alternative name URI of a cluster's CA certificate. */
-  static String authorityUri(String cluster) {
+  static String caCertificateUri(String cluster) {
     return SCHEME + cluster;
   }
 

@@ -97,7 +97,7 @@ public final class LocalClearApplier implements TableListener {
    * log, which requires one Raft read barrier after startup. Only then does a new command delete
    * records from the local kernel.
    */
-  public boolean canDistinguishNewFromReplayedCommands() {
+  public boolean canDistinguishNewFromReplayedClears() {
     return startupBarrierIndex != Long.MAX_VALUE;
   }
 
@@ -107,11 +107,12 @@ public final class LocalClearApplier implements TableListener {
   }
 
   /** Returns a warning if records could not be removed from this host, or null. */
-  public @Nullable Warning warning() {
+  public @Nullable Warning clearFailureWarning() {
     return failures.entrySet().stream()
         .filter(
             failed ->
-                feeds.activeFeeds().stream().anyMatch(its -> its.feed().equals(failed.getKey())))
+                feeds.feedsIncludingThoseThatFailedToOpen().stream()
+                    .anyMatch(its -> its.feed().equals(failed.getKey())))
         .map(Map.Entry::getValue)
         .findFirst()
         .orElse(null);

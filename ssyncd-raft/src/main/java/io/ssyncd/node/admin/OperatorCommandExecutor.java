@@ -8,7 +8,7 @@ import io.ssyncd.log.Outcome;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.table.DropWatermark;
+import io.ssyncd.table.ClearOrPurgeWatermark;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.UUID;
@@ -44,7 +44,7 @@ public final class OperatorCommandExecutor {
   public CompletableFuture<Void> execute(Entry.Operation operation) {
     byte[] entry;
     try {
-      requireFeedCountWithinLimits(operation);
+      checkLimitsOnStartedAndStoppedReplication(operation);
       entry = EntryCodec.encode(new Entry.Command(requestId(operation), operation));
     } catch (IllegalArgumentException e) {
       return CompletableFuture.failedFuture(e);
@@ -57,26 +57,27 @@ public final class OperatorCommandExecutor {
     return proposer
         .propose(entry, timeout)
         .whenComplete((committed, error) -> inFlightPermits.release())
-        .thenAccept(OperatorCommandExecutor::requireApplied);
+        .thenAccept(OperatorCommandExecutor::requireCommandApplied);
   }
 
   private static UUID requestId(Entry.Operation operation) {
     if (operation instanceof Entry.Operation.Clear clear) {
-      DropWatermark.ClearOrPurgeTarget target =
-          DropWatermark.ClearOrPurgeTarget.of(clear.kind(), clear.scope());
-      return new DropWatermark(target, HostClock.system().clusterTimeMillis()).newRequestId();
+      ClearOrPurgeWatermark.ClearOrPurgeTarget target =
+          ClearOrPurgeWatermark.ClearOrPurgeTarget.of(clear.kind(), clear.scope());
+      return new ClearOrPurgeWatermark(target, HostClock.system().clusterTimeMillis())
+          .encodeAsNewRequestId();
     }
     return UUID.randomUUID();
   }
 
-  private static void requireApplied(Committed committed) {
+  private static void requireCommandApplied(Committed committed) {
     Outcome outcome = committed.outcome();
     if (outcome != Outcome.APPLIED && outcome != Outcome.DUPLICATE) {
       throw new IllegalStateException("a command had the unexpected outcome " + outcome);
     }
   }
 
-  private void requireFeedCountWithinLimits(Entry.Operation operation) {
+  private void checkLimitsOnStartedAndStoppedReplication(Entry.Operation operation) {
     if (operation instanceof Entry.Operation.StartFeed start
         && !table.startedFeeds().contains(start.feed())
         && table.startedFeeds().size() >= LocalFeedRegistry.MAX_FEEDS) {

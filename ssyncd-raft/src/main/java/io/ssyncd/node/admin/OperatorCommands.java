@@ -44,7 +44,7 @@ public final class OperatorCommands {
    * kernel table; see {@link SyncNode#clear}.
    */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
-    if (!config.witness() && !clears.canDistinguishNewFromReplayedCommands()) {
+    if (!config.witness() && !clears.canDistinguishNewFromReplayedClears()) {
       return CompletableFuture.failedFuture(
           new LogUnavailableException(
               "This member has not caught up with the cluster since it started. Retry shortly."));

@@ -113,7 +113,7 @@ public final class OperatorWriteExecutor {
     }
     boolean known =
         reportBuilder.request().lastKnown()
-            ? reportBuilder.checkReplicaIsUsableAndReportProblems()
+            ? reportBuilder.checkReplicaNotEmptyAndReportIfStale()
             : awaitReadBarrier(reportBuilder);
     if (!known) {
       return reportBuilder.build(Result.UNAVAILABLE);
@@ -123,14 +123,14 @@ public final class OperatorWriteExecutor {
       reportBuilder.addError("the replicated state has no records of " + scope);
       return reportBuilder.build(Result.REFUSED);
     }
-    reportBuilder.captureLogPosition();
+    reportBuilder.captureReplicaLogPositionAndAge();
     WriteOrder.Fence fence = abortConditionFor(reportBuilder.request());
     boolean wrote = false;
     for (LocalFeed target : targets) {
       if (mustRefuseWriteWhileIngesting(target, reportBuilder.request())) {
         reportBuilder.addErrorThatLeaderIsReplicatingFarm(target.feed());
       } else {
-        wrote |= write(target, fence, reportBuilder);
+        wrote |= tryWriteToProxyOrKernel(target, fence, reportBuilder);
       }
     }
     if (wrote
@@ -138,7 +138,7 @@ public final class OperatorWriteExecutor {
         && writesAllRecordsNeededForFailover(reportBuilder.request(), targets)) {
       onLastKnownWritten.run();
     }
-    return reportBuilder.buildFinalReport(wrote);
+    return reportBuilder.buildReportOfFinishedWrite(wrote);
   }
 
   /**
@@ -153,7 +153,7 @@ public final class OperatorWriteExecutor {
                 held.equals(scope)
                     || held.kind() != scope.kind()
                         && targets.stream()
-                            .anyMatch(target -> target.sink().writesRecordsOf(held)));
+                            .anyMatch(target -> target.sink().isDestinationForRecordsOf(held)));
   }
 
   /**
@@ -199,12 +199,12 @@ public final class OperatorWriteExecutor {
     }
     List<Kind> order = config.promotion().write();
     List<LocalFeed> targets =
-        feeds.activeFeeds().stream()
+        feeds.feedsIncludingThoseThatFailedToOpen().stream()
             .filter(local -> request.kinds().contains(local.feed().kind()))
             .filter(local -> scope == null || local.feed().covers(scope))
             .sorted(
                 Comparator.comparingInt(
-                    local -> positionInWriteSequence(order, local.feed().kind())))
+                    local -> positionInPromotionOrder(order, local.feed().kind())))
             .toList();
     if (targets.isEmpty()) {
       reportBuilder.addError(
@@ -219,7 +219,7 @@ public final class OperatorWriteExecutor {
    * Returns the position of a record kind in the order in which a new leader restores records.
    * Kinds that {@code promotionOrder} does not list sort last.
    */
-  private static int positionInWriteSequence(List<Kind> promotionOrder, Kind kind) {
+  private static int positionInPromotionOrder(List<Kind> promotionOrder, Kind kind) {
     return promotionOrder.contains(kind)
         ? promotionOrder.indexOf(kind)
         : promotionOrder.size() + kind.ordinal();
@@ -242,12 +242,12 @@ public final class OperatorWriteExecutor {
    * Writes the replicated records to one Pound proxy or group of kernel tables, and returns whether
    * the write completed. A dry run only reports what would change.
    */
-  private boolean write(
+  private boolean tryWriteToProxyOrKernel(
       LocalFeed local, WriteOrder.Fence abortCondition, WriteReportBuilder reportBuilder)
       throws InterruptedException {
-    WriteOrder order = WriteOrder.ofRequest(table, reportBuilder.request(), abortCondition);
+    WriteOrder order = WriteOrder.ofOperatorRequest(table, reportBuilder.request(), abortCondition);
     CancellableTask<List<ScopeReport>> write =
-        local.writer().write(order, FeedWriter.WriteTrigger.OPERATOR);
+        local.writer().queueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.OPERATOR);
     try {
       reportBuilder.addScopeReports(write.result().get());
       return true;

@@ -13,7 +13,7 @@ import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.DropWatermark;
+import io.ssyncd.table.ClearOrPurgeWatermark;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableCopy;
 import java.time.Duration;
@@ -103,7 +103,7 @@ public final class PurgeCoordinator {
       // Commit the time of the purge before the deletions. In the opposite order, a retry after a
       // failure would find no matching records and so would never store the time.
       commitPurgeTimeForEachFarmOrTable(found);
-      long end = commitDeletionsAndFillLogSegment(found);
+      long end = commitDeletionsAndForceNewLogSegment(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
       return awaitCompaction(counts, end);
     } finally {
@@ -138,13 +138,15 @@ public final class PurgeCoordinator {
   private void commitPurgeTimeForEachFarmOrTable(SortedMap<Scope, List<Mutation>> deletionsByScope)
       throws LogUnavailableException, InterruptedException {
     for (Scope scope : deletionsByScope.keySet()) {
-      DropWatermark.ClearOrPurgeTarget target =
-          DropWatermark.ClearOrPurgeTarget.of(scope.kind(), scope);
+      ClearOrPurgeWatermark.ClearOrPurgeTarget target =
+          ClearOrPurgeWatermark.ClearOrPurgeTarget.of(scope.kind(), scope);
       UUID request =
-          new DropWatermark(target, HostClock.system().clusterTimeMillis()).newRequestId();
+          new ClearOrPurgeWatermark(target, HostClock.system().clusterTimeMillis())
+              .encodeAsNewRequestId();
       var unused =
           proposer.commit(
-              EntryCodec.encode(new Entry.Command(request, DropWatermark.NO_OP)), COMMIT_TIMEOUT);
+              EntryCodec.encode(new Entry.Command(request, ClearOrPurgeWatermark.NO_OP)),
+              COMMIT_TIMEOUT);
     }
   }
 
@@ -154,7 +156,8 @@ public final class PurgeCoordinator {
    *
    * @return the log index of the last entry
    */
-  private long commitDeletionsAndFillLogSegment(SortedMap<Scope, List<Mutation>> deletionsByScope)
+  private long commitDeletionsAndForceNewLogSegment(
+      SortedMap<Scope, List<Mutation>> deletionsByScope)
       throws LogUnavailableException, InterruptedException {
     BatchBuilder step = new BatchBuilder();
     for (List<Mutation> deletes : deletionsByScope.values()) {
@@ -172,7 +175,7 @@ public final class PurgeCoordinator {
     for (long i = 1; i < steps; i++) {
       commitPaddingEntry(step);
     }
-    return commitFinalPurgeEntry(step);
+    return commitEndOfPurgeEntry(step);
   }
 
   private void commitDeletes(BatchBuilder batch)
@@ -186,7 +189,7 @@ public final class PurgeCoordinator {
   }
 
   /** Commits the entry that ends the purge, and returns its index. */
-  private long commitFinalPurgeEntry(BatchBuilder batch)
+  private long commitEndOfPurgeEntry(BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
     return commitEntryAndResetBatch(batch, batch.encodePurge(PADDING_BYTES, /* last= */ true));
   }

@@ -33,7 +33,7 @@ public final class RecordImportFactory {
    * Starts an import; the future fails unless this member is the leader. See {@code
    * SyncNode.beginImport}.
    */
-  public CompletableFuture<RecordImport> beginImport(String name) {
+  public CompletableFuture<RecordImport> beginImportIfLeader(String name) {
     CompletableFuture<RecordImport> opened = new CompletableFuture<>();
     loop.execute(
         () -> {
@@ -41,7 +41,7 @@ public final class RecordImportFactory {
           if (leading == null) {
             opened.completeExceptionally(new LogUnavailableException(explainWhyImportIsRefused()));
           } else {
-            opened.complete(leading.openImport(name, table));
+            opened.complete(leading.openImportOfExternalRecords(name, table));
           }
         });
     return opened;

@@ -134,7 +134,8 @@ public final class SnapshotSaveRestore {
    *
    * @return whether an unfinished restore existed
    */
-  public boolean abandonRestore() throws LogUnavailableException, InterruptedException {
+  public boolean abandonUnfinishedRestoreIfAny()
+      throws LogUnavailableException, InterruptedException {
     RestoreUnderWay unfinished = table.restoring().orElse(null);
     if (unfinished == null) {
       return false;
@@ -144,7 +145,7 @@ public final class SnapshotSaveRestore {
   }
 
   /** Returns a warning if a restore is running or was interrupted, or null. */
-  public @Nullable Warning warning() {
+  public @Nullable Warning unfinishedRestoreWarning() {
     RestoreUnderWay unfinished = table.restoring().orElse(null);
     return unfinished == null
         ? null
@@ -181,12 +182,13 @@ public final class SnapshotSaveRestore {
           saved.records(),
           saved.index());
       try {
-        requireApplied(commitRestoreStep(request, new RestoreStep.Begin(saved.savedAtMs())));
+        requireRestoreStepApplied(
+            commitRestoreStep(request, new RestoreStep.Begin(saved.savedAtMs())));
         commitAllRecordBatches();
         long digest = Long.parseUnsignedLong(saved.digest(), 16);
         Committed end =
             commitRestoreStep(request, new RestoreStep.End(partCount, saved.records(), digest));
-        requireApplied(end);
+        requireRestoreStepApplied(end);
         done = true;
         long holds = Arrays.stream(Kind.values()).mapToLong(table::count).sum();
         log.info(
@@ -219,11 +221,12 @@ public final class SnapshotSaveRestore {
 
     private void commitRecordBatch() throws LogUnavailableException, InterruptedException {
       partCount++;
-      requireApplied(proposer.commit(part.encodePart(request, partCount), COMMIT_TIMEOUT));
+      requireRestoreStepApplied(
+          proposer.commit(part.encodePart(request, partCount), COMMIT_TIMEOUT));
       part.clear();
     }
 
-    private void requireApplied(Committed committed) throws LogUnavailableException {
+    private void requireRestoreStepApplied(Committed committed) throws LogUnavailableException {
       switch (committed.outcome()) {
         case APPLIED, DUPLICATE -> {}
         case STALE_EPOCH ->

@@ -45,7 +45,7 @@ final class WriteReportBuilder {
     this.raft = raft;
     this.table = table;
     this.freshness = freshness;
-    captureLogPosition();
+    captureReplicaLogPositionAndAge();
   }
 
   WriteRequest request() {
@@ -56,7 +56,7 @@ final class WriteReportBuilder {
    * Stores the local replica's current log position and age for the report. Call just before the
    * replica is written to Pound or the kernel.
    */
-  void captureLogPosition() {
+  void captureReplicaLogPositionAndAge() {
     LogStatus status = raft.status();
     index = table.appliedIndex();
     epoch = table.epoch();
@@ -75,14 +75,14 @@ final class WriteReportBuilder {
    * <p>Both can happen after a start without a quorum, because the member can then load only its
    * snapshot.
    */
-  boolean checkReplicaIsUsableAndReportProblems() {
+  boolean checkReplicaNotEmptyAndReportIfStale() {
     if (table.appliedIndex() == 0) {
       addError(
           "no records were written, because the local replica is empty: this member has no snapshot"
               + " and has had no quorum since it started");
       return false;
     }
-    if (isReplicaBehindPreRestartLogIndex()) {
+    if (isReplicaOlderThanBeforeRestart()) {
       addError(
           "the local replica is out of date: it is at log entry "
               + table.appliedIndex()
@@ -93,13 +93,13 @@ final class WriteReportBuilder {
     return true;
   }
 
-  private boolean isReplicaBehindPreRestartLogIndex() {
+  private boolean isReplicaOlderThanBeforeRestart() {
     return table.appliedIndex() < freshness.lastUpToDateIndex();
   }
 
   private long replicaAgeMs() {
     long known = freshness.millisSinceLastUpToDate();
-    long snapshotAtMs = isReplicaBehindPreRestartLogIndex() ? raft.figures().snapshotAtMs() : 0;
+    long snapshotAtMs = isReplicaOlderThanBeforeRestart() ? raft.figures().snapshotAtMs() : 0;
     return snapshotAtMs == 0 ? known : Math.max(known, System.currentTimeMillis() - snapshotAtMs);
   }
 
@@ -141,7 +141,7 @@ final class WriteReportBuilder {
    * @param anySinkWritten whether the write, or the dry run, completed for at least one proxy or
    *     group of kernel tables
    */
-  WriteReport buildFinalReport(boolean anySinkWritten) {
+  WriteReport buildReportOfFinishedWrite(boolean anySinkWritten) {
     if (table.epoch() != epoch) {
       notes.add(
           "A leader took over during this write (new leader epoch "

@@ -87,7 +87,7 @@ public final class CancellableTask<T> implements Runnable {
   @Override
   public void run() {
     try {
-      if (!tryStart()) {
+      if (!attachToThreadUnlessCancelled()) {
         throw new InterruptedException("the task was cancelled before it started");
       }
       long before = threadCpuNanos();
@@ -104,7 +104,7 @@ public final class CancellableTask<T> implements Runnable {
     }
   }
 
-  private synchronized boolean tryStart() {
+  private synchronized boolean attachToThreadUnlessCancelled() {
     if (!stopped) {
       runner = Thread.currentThread();
     }

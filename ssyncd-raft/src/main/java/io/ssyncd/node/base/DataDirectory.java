@@ -74,7 +74,7 @@ public final class DataDirectory implements AutoCloseable {
     ensureWritableDirectory(directory);
     DataDirectory opened = lock(directory);
     try {
-      opened.verifyIdentity(cluster, member, allowClusterRename);
+      opened.verifyOrStoreClusterAndMemberName(cluster, member, allowClusterRename);
       OwnFiles.closeOne(directory.resolve("log"));
       OwnFiles.closeOne(directory.resolve("pound"));
       OwnFiles.close(directory);
@@ -158,7 +158,8 @@ public final class DataDirectory implements AutoCloseable {
     return text.matches("\\d+") ? text : null;
   }
 
-  private void verifyIdentity(String cluster, String member, boolean allowClusterRename)
+  private void verifyOrStoreClusterAndMemberName(
+      String cluster, String member, boolean allowClusterRename)
       throws IOException, LogRefusedException {
     Identity wanted = new Identity(cluster, member);
     Identity found = Identity.read(directory).orElse(null);
@@ -190,11 +191,11 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Returns a warning if the last {@link #saveUpToDatePosition} found the directory removed or
-   * replaced, or null. The Raft log keeps writing to its open files in that case, but the data is
-   * lost at the next start.
+   * Returns a warning if the last {@link #saveLastUpToDateTimeAndLogIndex} found the directory
+   * removed or replaced, or null. The Raft log keeps writing to its open files in that case, but
+   * the data is lost at the next start.
    */
-  public @Nullable Warning warning() {
+  public @Nullable Warning removedOrReplacedWarning() {
     return missingDirectoryWarning;
   }
 
@@ -219,7 +220,7 @@ public final class DataDirectory implements AutoCloseable {
    * @param upToDateAtMs the time in Unix milliseconds
    * @param appliedIndex the applied log index at that time
    */
-  void saveUpToDatePosition(long upToDateAtMs, long appliedIndex) {
+  void saveLastUpToDateTimeAndLogIndex(long upToDateAtMs, long appliedIndex) {
     warnIfDirectoryRemovedOrReplaced();
     Path file = directory.resolve("current");
     Path next = directory.resolve("current.next");

@@ -44,7 +44,7 @@ public final class ReplicaFreshness {
     long current = upToDateAtMs;
     if (Math.abs(current - savedAtMs) >= SAVE_INTERVAL.toMillis()) {
       savedAtMs = current;
-      directory.saveUpToDatePosition(current, index);
+      directory.saveLastUpToDateTimeAndLogIndex(current, index);
     }
   }
 

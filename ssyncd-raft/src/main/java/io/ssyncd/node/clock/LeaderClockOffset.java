@@ -19,15 +19,15 @@ import org.slf4j.LoggerFactory;
  * host.
  *
  * <p>Each new leader converts all timestamps to its own clock before it replicates changes; see
- * {@link TimestampRebase}. This class therefore tracks the last leader that was seen replicating
- * changes. The estimate is relative to the local monotonic clock, and stays valid after that leader
- * dies.
+ * {@link LeaderClockTimestampConverter}. This class therefore tracks the last leader that was seen
+ * replicating changes. The estimate is relative to the local monotonic clock, and stays valid after
+ * that leader dies.
  *
  * <p>Timestamps are not corrected if the offset is smaller than the estimate's error or {@link
  * #MIN_CORRECTION}, or after the leader's clock has jumped.
  *
  * <p>Only the node thread may call {@link #update} and {@link #switchToLocalClock}. {@link
- * #leaderClockAheadMs} is thread-safe.
+ * #leaderClockAheadOfLocalMs} is thread-safe.
  */
 public final class LeaderClockOffset {
   /**
@@ -85,7 +85,7 @@ public final class LeaderClockOffset {
    * Returns how far the clock that timestamped the kernel records is ahead of this host's clock, in
    * milliseconds.
    */
-  public long leaderClockAheadMs() {
+  public long leaderClockAheadOfLocalMs() {
     return aheadMs;
   }
 

@@ -44,9 +44,9 @@ final class DiffRequestHandler {
    */
   private static final int MAX_RESPONSE_BYTES = 192 * 1024;
 
-  private final FrozenTableRegistry tables;
+  private final ReplicatedStateCopyRegistry tables;
 
-  DiffRequestHandler(FrozenTableRegistry tables) {
+  DiffRequestHandler(ReplicatedStateCopyRegistry tables) {
     this.tables = tables;
   }
 
@@ -63,7 +63,7 @@ final class DiffRequestHandler {
       tables.releaseComparison(request.comparisonId());
       return statusResponse(OK);
     }
-    FrozenTable table = tables.find(request.comparisonId());
+    ReplicatedStateCopy table = tables.find(request.comparisonId());
     if (table == null) {
       return statusResponse(tables.isComparisonActive(request.comparisonId()) ? WAIT : GONE);
     }
@@ -85,11 +85,11 @@ final class DiffRequestHandler {
     return new byte[] {status};
   }
 
-  private static void writeScopeDigests(FrozenTable table, int scopeOffset, DataOutputStream to)
-      throws IOException {
+  private static void writeScopeDigests(
+      ReplicatedStateCopy table, int scopeOffset, DataOutputStream to) throws IOException {
     List<Scope> scopes = table.scopes();
     to.writeLong(table.index());
-    to.writeUTF(truncateAndAppendHash(table.metadataDescription()));
+    to.writeUTF(truncateAndAppendHash(table.leaderAndReplicationStateDescription()));
     int end = Math.min(scopes.size(), Math.max(0, scopeOffset) + 500);
     to.writeBoolean(end < scopes.size());
     to.writeShort(Math.max(0, end - scopeOffset));
@@ -117,7 +117,7 @@ final class DiffRequestHandler {
   }
 
   private static void writeRecords(
-      FrozenTable table, DiffRequest.GetBucketRecords recordsRequest, DataOutputStream to)
+      ReplicatedStateCopy table, DiffRequest.GetBucketRecords recordsRequest, DataOutputStream to)
       throws IOException {
     ScopeBuckets buckets = table.hashBuckets(recordsRequest.scope(), recordsRequest.bucketCount());
     if (recordsRequest.bucket() < 0

@@ -65,14 +65,14 @@ final class ReplicaComparison {
    * Tells both members to copy their replicated state when they apply the log entry with this
    * comparison's ID. Call before proposing that entry.
    */
-  void scheduleStateCopyOnBothMembers() throws LogUnavailableException, InterruptedException {
+  void askBothMembersToFreezeStateAtMarker() throws LogUnavailableException, InterruptedException {
     for (String member : List.of(first, second)) {
       byte[] response = sender.send(member, new DiffRequest.PrepareComparison(request));
       if (response.length != 1 || response[0] != DiffRequestHandler.OK) {
         throw new LogUnavailableException(
             member
                 + " is already running "
-                + FrozenTableRegistry.MAX_COMPARISONS
+                + ReplicatedStateCopyRegistry.MAX_COMPARISONS
                 + " comparisons. Retry later.");
       }
     }

@@ -33,7 +33,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
   private final ReplicatedLog raft;
   private final String self;
   private final Function<byte[], ? extends CompletableFuture<?>> propose;
-  private final FrozenTableRegistry tables;
+  private final ReplicatedStateCopyRegistry tables;
   private final DiffRequestHandler requestHandler;
   private final ThreadPoolExecutor thread;
 
@@ -60,7 +60,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     this.raft = raft;
     this.self = self;
     this.propose = propose;
-    this.tables = new FrozenTableRegistry(table);
+    this.tables = new ReplicatedStateCopyRegistry(table);
     this.requestHandler = new DiffRequestHandler(tables);
     this.thread =
         new ThreadPoolExecutor(
@@ -150,7 +150,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     ReplicaComparison comparison =
         new ReplicaComparison(request, first, second, maxRecords, this::sendRequest);
     try {
-      comparison.scheduleStateCopyOnBothMembers();
+      comparison.askBothMembersToFreezeStateAtMarker();
       commitComparisonMarkerEntry(request);
       return comparison.compare();
     } finally {

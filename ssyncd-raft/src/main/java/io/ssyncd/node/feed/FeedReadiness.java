@@ -94,10 +94,10 @@ public final class FeedReadiness {
     if (!local.isOpen()) {
       String reason = "replication cannot be started on this host";
       Readiness refused = proxy ? Readiness.unavailable(reason) : Readiness.notReady(reason);
-      return roleAndSettings.configured() ? refused : refused.asIntendedByOperator();
+      return roleAndSettings.configured() ? refused : refused.asDeliberateLimitation();
     }
-    boolean connected = local.source().isConnected();
-    trackProxyState(roleAndSettings, connected, nowNanos);
+    boolean connected = local.source().isConnectedToProxyOrKernel();
+    trackTrafficConnectionAndStandbyUptime(roleAndSettings, connected, nowNanos);
     if (proxy && !connected) {
       Readiness absent = readinessIfProxyIsStoppedOnPurpose(roleAndSettings);
       if (absent != null) {
@@ -110,18 +110,19 @@ public final class FeedReadiness {
             Optional.of(
                 Readiness.notReady("the readiness check failed; the daemon's log has the error")));
     Readiness host =
-        endpointReadiness.orElseGet(() -> proxy ? computeDefaultProxyReadiness() : Readiness.READY);
+        endpointReadiness.orElseGet(
+            () -> proxy ? computeFallbackProxyReadiness() : Readiness.READY);
     if (!roleAndSettings.writtenOnPromotion()) {
       Readiness omitted =
           replicatedRecordCount == 0
               ? Readiness.READY
-              : createNotReadyByConfiguration(
+              : createDeliberateLimitation(
                   Impact.STATE_LOST,
                   "the promotion.write setting excludes this record kind, so a failover would not"
                       + " restore its records",
                   replicatedRecordCount);
       return omitted.worseOf(
-          host.impact() == Impact.STATE_LOST ? host.asIntendedByOperator() : host);
+          host.impact() == Impact.STATE_LOST ? host.asDeliberateLimitation() : host);
     }
     if (endpointReadiness.isEmpty()) {
       return host;
@@ -130,7 +131,7 @@ public final class FeedReadiness {
       explainedFailures = local.health().status().failures();
     }
     Readiness lastWrite = computeReadinessFromLastWrite();
-    return host.worseOf(host.deliberate() ? lastWrite.asIntendedByOperator() : lastWrite)
+    return host.worseOf(host.deliberate() ? lastWrite.asDeliberateLimitation() : lastWrite)
         .worseOf(computeReadinessFromBacklog(roleAndSettings, replicatedRecordCount, nowNanos));
   }
 
@@ -140,7 +141,8 @@ public final class FeedReadiness {
     return last != null && nowNanos - last < RECENT_TRAFFIC.toNanos();
   }
 
-  private void trackProxyState(RoleAndSettings roleAndSettings, boolean connected, long nowNanos) {
+  private void trackTrafficConnectionAndStandbyUptime(
+      RoleAndSettings roleAndSettings, boolean connected, long nowNanos) {
     long seen = local.source().recordChangesCausedByClients();
     if (seen != traffic) {
       traffic = seen;
@@ -164,7 +166,7 @@ public final class FeedReadiness {
     } else if (nowNanos - idleSinceNanos >= MIN_STANDBY_UPTIME.toNanos()) {
       ranOnStandby = true;
       if (!roleAndSettings.vipFollowsLeader()) {
-        roleAndSettings.marker().rememberThatProxiesRunOnStandby();
+        roleAndSettings.marker().markProxiesAsExpectedToRunOnStandby();
       }
     }
   }
@@ -178,7 +180,7 @@ public final class FeedReadiness {
   private @Nullable Readiness readinessIfProxyIsStoppedOnPurpose(RoleAndSettings roleAndSettings) {
     if (!roleAndSettings.configured() && !everConnected) {
       return Readiness.unavailable("the farm is not configured on this host")
-          .asIntendedByOperator();
+          .asDeliberateLimitation();
     }
     boolean expected =
         roleAndSettings.isLeader()
@@ -188,11 +190,11 @@ public final class FeedReadiness {
                 && (roleAndSettings.vipFollowsLeader()
                     || roleAndSettings.marker().areProxiesExpectedToRunOnStandby()));
     boolean startsOnPromotion = !expected;
-    return startsOnPromotion && local.source().isUnreachable()
+    return startsOnPromotion && local.source().isProxyOrKernelKnownUnreachable()
         ? Readiness.unavailable(
                 "Pound is not running on this standby, so a failover must wait for Pound to start"
                     + " and receive its sessions")
-            .asIntendedByOperator()
+            .asDeliberateLimitation()
         : null;
   }
 
@@ -200,11 +202,11 @@ public final class FeedReadiness {
    * Computes the readiness of a proxy whose endpoint does not implement {@link
    * io.ssyncd.node.Endpoint#readiness}.
    */
-  private Readiness computeDefaultProxyReadiness() {
+  private Readiness computeFallbackProxyReadiness() {
     if (local.source().isProxyFailingToSendSessionEvents()) {
       return Readiness.notReplicating("Pound sends no session events");
     }
-    if (local.source().isUnreachable()) {
+    if (local.source().isProxyOrKernelKnownUnreachable()) {
       return Readiness.unavailable("Pound is not reachable");
     }
     Warning unprepared = local.incompatibilityWarning();
@@ -240,14 +242,14 @@ public final class FeedReadiness {
       backlog.markAllRecordsUnwritten();
       return replicatedRecordCount == 0
           ? Readiness.READY
-          : createNotReadyByConfiguration(
+          : createDeliberateLimitation(
               Impact.DELAY,
               "standby sync is off, so records are restored only during a failover",
               replicatedRecordCount);
     }
     if (local.sink().isProxyEmptyAfterRestart() && !backlog.isWriting()) {
       backlog.markAllRecordsUnwritten();
-    } else if (roleAndSettings.isLeader() && !local.health().isRestoringOrHasLastWriteFailed()) {
+    } else if (roleAndSettings.isLeader() && !local.health().isRestoringOrLastWriteFailed()) {
       backlog.markUpToDate();
     }
     OptionalLong left =
@@ -255,10 +257,10 @@ public final class FeedReadiness {
     Readiness readiness = backlog.readiness(replicatedRecordCount, left, nowNanos);
     boolean current =
         roleAndSettings.standbySyncEnabled() && !roleAndSettings.syncIntervalExceedsOneSecond();
-    return current || writtenAsLeader ? readiness : readiness.asIntendedByOperator();
+    return current || writtenAsLeader ? readiness : readiness.asDeliberateLimitation();
   }
 
-  private Readiness createNotReadyByConfiguration(
+  private Readiness createDeliberateLimitation(
       Impact impact, String reason, long unwrittenRecordCount) {
     Duration estimate =
         impact == Impact.DELAY

@@ -20,11 +20,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FeedSink {
   private final Feed feed;
-  private final GuardedEndpoint endpoint;
+  private final ExceptionCatchingEndpoint endpoint;
   private final SinkHealth health;
   private final SinkBacklog backlog;
 
-  FeedSink(Feed feed, GuardedEndpoint endpoint, SinkHealth health, SinkBacklog backlog) {
+  FeedSink(Feed feed, ExceptionCatchingEndpoint endpoint, SinkHealth health, SinkBacklog backlog) {
     this.feed = feed;
     this.endpoint = endpoint;
     this.health = health;
@@ -41,14 +41,15 @@ public final class FeedSink {
     endpoint.runIfOpen(end -> end.sink().changed(mutations));
     long puts = 0;
     for (Mutation mutation : mutations) {
-      if (mutation instanceof Mutation.Put put && belongsToFeed(put.session().key())) {
+      if (mutation instanceof Mutation.Put put
+          && belongsToThisFarmOrRecordKind(put.session().key())) {
         puts++;
       }
     }
     backlog.addChangedRecordCount(puts);
   }
 
-  private boolean belongsToFeed(SessionKey key) {
+  private boolean belongsToThisFarmOrRecordKind(SessionKey key) {
     return key.kind() == feed.kind()
         && (!feed.kind().isProxy() || key.scopeName().equals(feed.name()));
   }
@@ -57,8 +58,8 @@ public final class FeedSink {
    * Returns whether this sink writes the records of the given farm, table or map, either directly
    * or by converting them from another record kind.
    */
-  public boolean writesRecordsOf(Scope scope) {
-    return feed.covers(scope) || endpoint.testIfOpen(end -> end.takesIn(scope));
+  public boolean isDestinationForRecordsOf(Scope scope) {
+    return feed.covers(scope) || endpoint.isOpenAndMatches(end -> end.takesIn(scope));
   }
 
   /**
@@ -67,7 +68,7 @@ public final class FeedSink {
    */
   public long countRecordsDestinedForThisSink(Map<Scope, Integer> recordCountsByFarmOrTable) {
     return recordCountsByFarmOrTable.entrySet().stream()
-        .filter(each -> writesRecordsOf(each.getKey()))
+        .filter(each -> isDestinationForRecordsOf(each.getKey()))
         .mapToLong(Map.Entry::getValue)
         .sum();
   }
@@ -90,7 +91,7 @@ public final class FeedSink {
    * process.
    */
   boolean isProxyEmptyAfterRestart() {
-    return endpoint.testIfOpen(end -> end.sink().isUnwritten());
+    return endpoint.isOpenAndMatches(end -> end.sink().isUnwritten());
   }
 
   /**
@@ -111,7 +112,7 @@ public final class FeedSink {
    * restoring its records.
    */
   @Nullable String describeMissingRecords(TableView table) {
-    if (!health.isRestoringOrHasLastWriteFailed()) {
+    if (!health.isRestoringOrLastWriteFailed()) {
       return null;
     }
     long all = countRecordsDestinedForThisSink(table.counts());
@@ -124,11 +125,11 @@ public final class FeedSink {
    * Clears the warning about an incomplete write once it is obsolete, for example because the proxy
    * has restarted or the affected records have expired.
    */
-  void clearResolvedProblems(TableView table, long nowNanos) {
+  void clearPartialWriteWarningIfObsolete(TableView table, long nowNanos) {
     if (isProxyEmptyAfterRestart()) {
       health.resetToIdleIfInState(SinkState.PARTIAL);
     }
-    health.clearPartialWriteStateIfResolved(
-        table, nowNanos, report -> endpoint.testIfOpen(end -> end.sink().isOver(report)));
+    health.clearPartialStateIfFailuresAreObsolete(
+        table, nowNanos, report -> endpoint.isOpenAndMatches(end -> end.sink().isOver(report)));
   }
 }

@@ -29,14 +29,17 @@ public final class FeedSource {
       new SessionSource.SourceStatus(/* connected= */ false, 0, 0, List.of());
 
   private final Feed feed;
-  private final GuardedEndpoint endpoint;
+  private final ExceptionCatchingEndpoint endpoint;
   private final StandbyForwardingSwitch standby;
   private final SinkHealth health;
   private final long openedNanos = System.nanoTime();
   private volatile boolean ingesting;
 
   FeedSource(
-      Feed feed, GuardedEndpoint endpoint, StandbyForwardingSwitch standby, SinkHealth health) {
+      Feed feed,
+      ExceptionCatchingEndpoint endpoint,
+      StandbyForwardingSwitch standby,
+      SinkHealth health) {
     this.feed = feed;
     this.endpoint = endpoint;
     this.standby = standby;
@@ -84,14 +87,14 @@ public final class FeedSource {
    * SessionSource#canReportChangesOnFollower}.
    */
   public boolean canReportChangesOnFollower() {
-    return endpoint.testIfOpen(end -> end.source().canReportChangesOnFollower());
+    return endpoint.isOpenAndMatches(end -> end.source().canReportChangesOnFollower());
   }
 
   SessionSource.SourceStatus status() {
     return endpoint.queryOrFallback(end -> end.source().status(), DISCONNECTED);
   }
 
-  boolean isConnected() {
+  boolean isConnectedToProxyOrKernel() {
     return status().connected();
   }
 
@@ -100,7 +103,7 @@ public final class FeedSource {
    * the first connection attempt is still in progress, so that a slow start moves neither
    * leadership nor the VIP.
    */
-  boolean isUnreachable() {
+  boolean isProxyOrKernelKnownUnreachable() {
     SessionSource.SourceStatus now = status();
     return !now.connected()
         && (!endpoint.isOpen()
@@ -113,7 +116,7 @@ public final class FeedSource {
    * SessionSource#isDeaf}.
    */
   boolean isProxyFailingToSendSessionEvents() {
-    return endpoint.testIfOpen(end -> end.source().isDeaf());
+    return endpoint.isOpenAndMatches(end -> end.source().isDeaf());
   }
 
   /**

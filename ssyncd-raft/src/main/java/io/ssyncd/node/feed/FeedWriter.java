@@ -56,7 +56,7 @@ public final class FeedWriter {
   }
 
   private final Feed feed;
-  private final GuardedEndpoint endpoint;
+  private final ExceptionCatchingEndpoint endpoint;
   private final FeedSink sink;
   private final SinkHealth health;
   private final SinkBacklog backlog;
@@ -70,7 +70,7 @@ public final class FeedWriter {
    */
   FeedWriter(
       Feed feed,
-      GuardedEndpoint endpoint,
+      ExceptionCatchingEndpoint endpoint,
       FeedSink sink,
       SinkHealth health,
       SinkBacklog backlog,
@@ -92,7 +92,8 @@ public final class FeedWriter {
    * for example after a loss of leadership. Its outcome is recorded in {@link SinkHealth} before
    * any caller sees it.
    */
-  public CancellableTask<List<ScopeReport>> write(WriteOrder order, WriteTrigger trigger) {
+  public CancellableTask<List<ScopeReport>> queueWriteToProxyOrKernel(
+      WriteOrder order, WriteTrigger trigger) {
     CancellableTask<List<ScopeReport>> write =
         CancellableTask.of(() -> writeOnCurrentThread(order));
     NodeLoop.Timer deadline =
@@ -135,7 +136,8 @@ public final class FeedWriter {
     if (sink.isProxyEmptyAfterRestart()) {
       backlog.markAllRecordsUnwritten();
     }
-    SinkBacklog.CountersAtWriteStart write = backlog.onWriteStarted(System.nanoTime());
+    SinkBacklog.CountersAtWriteStart write =
+        backlog.markWriteStartedAndCaptureCounters(System.nanoTime());
     try {
       List<ScopeReport> reports = List.copyOf(end.sink().write(order));
       long records = reports.stream().mapToLong(ScopeReport::applied).sum();

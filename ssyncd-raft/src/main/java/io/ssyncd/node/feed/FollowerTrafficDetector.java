@@ -69,13 +69,12 @@ public final class FollowerTrafficDetector {
             ? null
             : WarningCatalogue.FOLLOWER_TRAFFIC.createWarning(
                 "Clients are using this member's Pound, but another member is the leader."
-                    + formatSentenceAboutSessionsOfFarms(
-                        merged, "are being forwarded to the leader")
-                    + formatSentenceAboutSessionsOfFarms(lost, "are not being replicated")
+                    + describeReplicationStatusOfFarms(merged, "are being forwarded to the leader")
+                    + describeReplicationStatusOfFarms(lost, "are not being replicated")
                     + " Check which host holds the VIP.");
   }
 
-  private static String formatSentenceAboutSessionsOfFarms(
+  private static String describeReplicationStatusOfFarms(
       TreeSet<String> farms, String replicationStatus) {
     return farms.isEmpty()
         ? ""

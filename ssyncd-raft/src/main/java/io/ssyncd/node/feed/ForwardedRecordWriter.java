@@ -100,7 +100,7 @@ final class ForwardedRecordWriter {
    */
   void queueForwardedRecords(List<SessionRecord> forwardedRecords) {
     for (SessionRecord record : forwardedRecords) {
-      if (local.sink().writesRecordsOf(record.key().scope())) {
+      if (local.sink().isDestinationForRecordsOf(record.key().scope())) {
         pending.add(record.key());
       }
     }
@@ -156,16 +156,18 @@ final class ForwardedRecordWriter {
       throws IOException, InterruptedException {
     long began = System.nanoTime();
     try {
-      endpoint.sink().writeForwardedRecords(writeOrderFor(keys), currentRecords(keys, endpoint));
+      endpoint
+          .sink()
+          .writeForwardedRecords(writeParametersFor(keys), currentRecords(keys, endpoint));
     } catch (FencedException e) {
       throw new IOException(e.getMessage(), e);
     }
     return Duration.ofNanos(System.nanoTime() - began);
   }
 
-  private WriteOrder writeOrderFor(Set<SessionKey> keys) {
+  private WriteOrder writeParametersFor(Set<SessionKey> keys) {
     Set<Scope> scopes = keys.stream().map(SessionKey::scope).collect(Collectors.toSet());
-    return WriteOrder.ofStandbySyncToProxyWithClients(table, scopes, leaderTerm);
+    return WriteOrder.ofStandbySyncWhileProxyMayServeClients(table, scopes, leaderTerm);
   }
 
   /**
@@ -174,7 +176,7 @@ final class ForwardedRecordWriter {
    */
   private List<SessionRecord> currentRecords(Set<SessionKey> keys, HostRecords keyAliasLookup) {
     return keys.stream()
-        .map(key -> currentRecord(key, keyAliasLookup))
+        .map(key -> findReplicatedRecordByKeyOrAlias(key, keyAliasLookup))
         .filter(Objects::nonNull)
         .toList();
   }
@@ -187,7 +189,8 @@ final class ForwardedRecordWriter {
    * therefore looked up. A conversion adds the new key before it deletes the old one, so one of the
    * two lookups finds the record.
    */
-  private @Nullable SessionRecord currentRecord(SessionKey key, HostRecords keyAliasLookup) {
+  private @Nullable SessionRecord findReplicatedRecordByKeyOrAlias(
+      SessionKey key, HostRecords keyAliasLookup) {
     SessionRecord record = table.get(key);
     return record != null ? record : keyAliasLookup.other(key, table);
   }

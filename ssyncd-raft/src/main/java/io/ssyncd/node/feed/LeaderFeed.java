@@ -7,8 +7,8 @@ import io.ssyncd.node.base.CancellableTask;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.clock.LeaderClockTimestampConverter;
 import io.ssyncd.node.clock.LocalTimeTableView;
-import io.ssyncd.node.clock.TimestampRebase;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.IngestBatcher;
 import io.ssyncd.session.Feed;
@@ -42,7 +42,7 @@ public final class LeaderFeed {
   private final LeaderTerm leaderTerm;
   private final IngestBatcher ingest;
   private final FeedIntake intake;
-  private final TimestampRebase rebase;
+  private final LeaderClockTimestampConverter rebase;
   private final NodeLoop loop;
   private final NodeTuning tuning;
   private final TableView localTimeTable;
@@ -94,7 +94,7 @@ public final class LeaderFeed {
       NodeLoop loop,
       NodeTuning tuning,
       TableView table,
-      TimestampRebase rebase,
+      LeaderClockTimestampConverter rebase,
       Runnable onPhaseChange) {
     this.local = local;
     this.leaderTerm = leaderTerm;
@@ -124,7 +124,7 @@ public final class LeaderFeed {
             new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax()),
             this::areRecordsRestored);
     intake.setUncommittedRecordHandler(local.standbyForwardingSwitch()::requeue);
-    ingest.add(intake);
+    ingest.addQueue(intake);
   }
 
   Feed feed() {
@@ -164,7 +164,7 @@ public final class LeaderFeed {
    * Treats the records as restored without writing them. Used for record kinds that the setting
    * {@code promotion.write} does not list.
    */
-  void skipRestoringRecords() {
+  void markRecordsRestoredWithoutWriting() {
     phase = PromotionPhase.WRITTEN;
   }
 
@@ -177,7 +177,7 @@ public final class LeaderFeed {
     CancellableTask<List<ScopeReport>> now =
         local
             .writer()
-            .write(
+            .queueWriteToProxyOrKernel(
                 WriteOrder.ofPromotion(localTimeTable, leaderTerm),
                 FeedWriter.WriteTrigger.PROMOTION);
     write = now;
@@ -229,7 +229,9 @@ public final class LeaderFeed {
    * not been written to Pound or the kernel yet.
    */
   void startIngest() {
-    if (phase != PromotionPhase.WRITTEN || rebasingTimestamps || !ensureTimestampsUseLocalClock()) {
+    if (phase != PromotionPhase.WRITTEN
+        || rebasingTimestamps
+        || !checkTimestampsAreLocalOrStartConversion()) {
       return;
     }
     if (local.source().start(intake)) {
@@ -243,14 +245,14 @@ public final class LeaderFeed {
    * Returns true if the timestamps of the replicated records need no conversion to this host's
    * clock. Otherwise starts the conversion and returns false.
    */
-  private boolean ensureTimestampsUseLocalClock() {
-    if (feed().kind().isProxy() || rebase.switchToLocalClockIfOffsetIsZero()) {
+  private boolean checkTimestampsAreLocalOrStartConversion() {
+    if (feed().kind().isProxy() || rebase.switchToLocalClockIfOldLeaderClockAgrees()) {
       return true;
     }
     rebasingTimestamps = true;
     var unused =
         rebase
-            .startTimestampConversion()
+            .startConvertingTimestampsToLocalClock()
             .thenRun(
                 () -> {
                   rebasingTimestamps = false;
@@ -311,7 +313,7 @@ public final class LeaderFeed {
       local.source().stop();
     }
     phase = PromotionPhase.STOPPED;
-    ingest.remove(intake);
+    ingest.removeAndCloseQueue(intake);
     CancellableTask<?> now = write;
     write = null;
     if (now != null) {

@@ -68,7 +68,7 @@ public final class LeaderFeeds {
       LeaderFeed feed = feedFactory.apply(localFeed);
       feeds.put(localFeed.feed(), feed);
       if (!order.contains(localFeed.feed().kind())) {
-        feed.skipRestoringRecords();
+        feed.markRecordsRestoredWithoutWriting();
       }
     }
   }
@@ -88,7 +88,7 @@ public final class LeaderFeeds {
    */
   public void startRestoringRecordsInConfiguredOrder() {
     while (currentKindIndex < order.size()
-        && haveAllFirstWritesEndedOrTimedOut(order.get(currentKindIndex))) {
+        && haveFirstWritesOfKindEndedOrTimedOut(order.get(currentKindIndex))) {
       currentKindIndex++;
     }
     for (LeaderFeed feed : feeds.values()) {
@@ -99,7 +99,7 @@ public final class LeaderFeeds {
     }
   }
 
-  private boolean haveAllFirstWritesEndedOrTimedOut(Kind kind) {
+  private boolean haveFirstWritesOfKindEndedOrTimedOut(Kind kind) {
     return feeds.values().stream()
         .filter(feed -> feed.feed().kind() == kind)
         .allMatch(feed -> feed.hasFirstWriteEndedOrTimedOut(kindTimeout));
@@ -154,7 +154,7 @@ public final class LeaderFeeds {
    */
   public void resyncIfRecordCountFellBelowLimit(TableLimits limits) {
     for (LeaderFeed feed : feeds.values()) {
-      if (limits.isRecordCountSafelyBelowLimit(feed.feed().kind())
+      if (limits.isRecordCountBelowLowWatermark(feed.feed().kind())
           && feed.pendingChangeQueue().wasRecordLimitHitSinceLastCall()) {
         feed.resync();
       }
@@ -162,7 +162,7 @@ public final class LeaderFeeds {
   }
 
   /** Starts an import of external records. The import ends with this leader's term. */
-  public RecordImport openImport(String name, TableView table) {
+  public RecordImport openImportOfExternalRecords(String name, TableView table) {
     return new ImportIntake(name, table, ingest);
   }
 

@@ -6,7 +6,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
-import io.ssyncd.node.ingest.FeedCounters;
+import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.table.TableView;
@@ -42,9 +42,9 @@ public final class LocalFeed {
   private static final Duration OVERSIZE_WARNING_DURATION = Duration.ofHours(1);
 
   private final Feed feed;
-  private final GuardedEndpoint endpoint;
+  private final ExceptionCatchingEndpoint endpoint;
   private final @Nullable String openError;
-  private final FeedCounters counters;
+  private final IngestQueueCounters counters;
   private final SinkHealth health;
   private final SinkBacklog backlog;
   private final FeedSource source;
@@ -66,9 +66,9 @@ public final class LocalFeed {
       @Nullable String openError,
       NodeLoop timer,
       Duration writeTimeout,
-      FeedCounters counters) {
+      IngestQueueCounters counters) {
     this.feed = feed;
-    this.endpoint = new GuardedEndpoint(feed, endpoint);
+    this.endpoint = new ExceptionCatchingEndpoint(feed, endpoint);
     this.openError = openError;
     this.counters = counters;
     this.health = new SinkHealth(feed);
@@ -87,7 +87,7 @@ public final class LocalFeed {
     return endpoint.isOpen();
   }
 
-  public FeedCounters counters() {
+  public IngestQueueCounters counters() {
     return counters;
   }
 
@@ -150,7 +150,7 @@ public final class LocalFeed {
    * kernel would reject any replicated records.
    */
   public void recheckHealth(TableView table, long nowNanos) {
-    sink.clearResolvedProblems(table, nowNanos);
+    sink.clearPartialWriteWarningIfObsolete(table, nowNanos);
     if (nowNanos - comparedNanos >= COMPATIBILITY_CHECK_INTERVAL.toNanos()) {
       comparedNanos = nowNanos;
       invokeEndpoint(end -> end.compare(table));
@@ -168,7 +168,7 @@ public final class LocalFeed {
               "Replication of " + feed + " cannot be started on this host: " + openError));
     }
     List<Warning> all = new ArrayList<>();
-    Stream.ofNullable(health.warning()).forEach(all::add);
+    Stream.ofNullable(health.failedOrPartialWriteWarning()).forEach(all::add);
     if (counters.hasDroppedOversizedChangeWithin(OVERSIZE_WARNING_DURATION, System.nanoTime())) {
       all.add(
           WarningCatalogue.UNFIT_CHANGES.createWarning(

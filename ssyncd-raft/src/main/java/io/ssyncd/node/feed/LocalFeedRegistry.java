@@ -6,7 +6,7 @@ import io.ssyncd.node.Fields;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
-import io.ssyncd.node.ingest.FeedCounters;
+import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -39,9 +39,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Opens and closes the local endpoint of each replicated farm and record kind: those configured or
  * started by an operator, minus those stopped. Endpoints are open on every balancer, regardless of
- * its role. Confined to the node thread, except for {@link #activeFeeds}, {@link
- * #mayContainSecret}, {@link #describeMissingRecords}, {@link #warning} and the {@link HostRecords}
- * methods.
+ * its role. Confined to the node thread, except for {@link #feedsIncludingThoseThatFailedToOpen},
+ * {@link #mayContainSecret}, {@link #describeMissingRecords}, {@link
+ * #tooManyFarmsAndRecordKindsWarning} and the {@link HostRecords} methods.
  */
 public final class LocalFeedRegistry implements HostRecords {
   /**
@@ -67,7 +67,7 @@ public final class LocalFeedRegistry implements HostRecords {
   /** The feeds that are being closed, each with a future that completes when it is closed. */
   private final SortedMap<Feed, CompletableFuture<Void>> closing = new TreeMap<>();
 
-  private final Map<Feed, FeedCounters> counters = new HashMap<>();
+  private final Map<Feed, IngestQueueCounters> counters = new HashMap<>();
   private volatile List<LocalFeed> publishedFeeds = List.of();
 
   /**
@@ -93,7 +93,7 @@ public final class LocalFeedRegistry implements HostRecords {
      * Called before the local endpoint of a farm or record kind is closed. The listener must not
      * use {@code feed} afterwards.
      */
-    void onClosing(LocalFeed feed);
+    void beforeEndpointCloses(LocalFeed feed);
   }
 
   /**
@@ -139,11 +139,11 @@ public final class LocalFeedRegistry implements HostRecords {
     List.copyOf(live.values()).stream()
         .filter(local -> shouldReopen.test(local.feed()))
         .forEach(this::close);
-    openStartedAndCloseStoppedFeeds();
+    reconcileEndpointsWithReplicationState();
   }
 
   /** Returns all active feeds in sorted order, including those whose endpoint failed to open. */
-  public List<LocalFeed> activeFeeds() {
+  public List<LocalFeed> feedsIncludingThoseThatFailedToOpen() {
     return publishedFeeds;
   }
 
@@ -237,11 +237,11 @@ public final class LocalFeedRegistry implements HostRecords {
    * Opens the endpoint of each farm or record kind whose replication was started, and closes the
    * endpoint of each one whose replication was stopped.
    */
-  public void openStartedAndCloseStoppedFeeds() {
+  public void reconcileEndpointsWithReplicationState() {
     if (closed) {
       return;
     }
-    SortedSet<Feed> wanted = selectFeedsToKeepOpen();
+    SortedSet<Feed> wanted = selectFarmsAndRecordKindsToReplicate();
     for (LocalFeed local : List.copyOf(live.values())) {
       if (!wanted.contains(local.feed())) {
         close(local);
@@ -267,10 +267,10 @@ public final class LocalFeedRegistry implements HostRecords {
   /** Retries the endpoints that failed to open. */
   public void retryFailedOpens() {
     live.values().removeIf(local -> !local.isOpen());
-    openStartedAndCloseStoppedFeeds();
+    reconcileEndpointsWithReplicationState();
   }
 
-  private SortedSet<Feed> selectFeedsToKeepOpen() {
+  private SortedSet<Feed> selectFarmsAndRecordKindsToReplicate() {
     SortedSet<Feed> wanted = new TreeSet<>(configured);
     wanted.removeAll(table.stoppedFeeds());
     SortedSet<Feed> started = new TreeSet<>(table.startedFeeds());
@@ -290,7 +290,7 @@ public final class LocalFeedRegistry implements HostRecords {
     } else {
       try {
         endpoint = factory.open(feed);
-        endpoint.takenInElsewhere(this::isRestoredAsDifferentRecordKind);
+        endpoint.takenInElsewhere(this::isConvertedToAnotherKindOnPromotion);
         log.info("Replication of {} is enabled on this member.", feed);
       } catch (RuntimeException | LinkageError e) {
         refusal = String.valueOf(e.getMessage());
@@ -303,7 +303,7 @@ public final class LocalFeedRegistry implements HostRecords {
         refusal,
         loop,
         writeTimeout,
-        counters.computeIfAbsent(feed, unused -> new FeedCounters()));
+        counters.computeIfAbsent(feed, unused -> new IngestQueueCounters()));
   }
 
   /**
@@ -313,17 +313,18 @@ public final class LocalFeedRegistry implements HostRecords {
   boolean isRestoredWhenMemberBecomesLeader(Scope scope) {
     LocalFeed own = byFeed.get(Feed.of(scope));
     return own != null && own.isOpen() && promotionKinds.contains(scope.kind())
-        || isRestoredAsDifferentRecordKind(scope);
+        || isConvertedToAnotherKindOnPromotion(scope);
   }
 
   /**
    * Returns whether a new leader restores the records of this table or map by converting them to
    * another record kind. Thread-safe.
    */
-  private boolean isRestoredAsDifferentRecordKind(Scope scope) {
+  private boolean isConvertedToAnotherKindOnPromotion(Scope scope) {
     return publishedFeeds.stream()
         .filter(local -> promotionKinds.contains(local.feed().kind()))
-        .anyMatch(local -> !local.feed().covers(scope) && local.sink().writesRecordsOf(scope));
+        .anyMatch(
+            local -> !local.feed().covers(scope) && local.sink().isDestinationForRecordsOf(scope));
   }
 
   /**
@@ -333,7 +334,7 @@ public final class LocalFeedRegistry implements HostRecords {
    */
   private void close(LocalFeed localFeed) {
     live.remove(localFeed.feed());
-    listener.onClosing(localFeed);
+    listener.beforeEndpointCloses(localFeed);
     CompletableFuture<Void> done = new CompletableFuture<>();
     closing.put(localFeed.feed(), done);
     localFeed
@@ -344,7 +345,7 @@ public final class LocalFeedRegistry implements HostRecords {
               loop.execute(
                   () -> {
                     closing.remove(localFeed.feed());
-                    openStartedAndCloseStoppedFeeds();
+                    reconcileEndpointsWithReplicationState();
                   });
             });
   }
@@ -365,7 +366,7 @@ public final class LocalFeedRegistry implements HostRecords {
    * Returns a warning if replication was started for more than {@link #MAX_FEEDS} farms and record
    * kinds, or null.
    */
-  public @Nullable Warning warning() {
+  public @Nullable Warning tooManyFarmsAndRecordKindsWarning() {
     int over = excessFeedCount;
     return over == 0
         ? null

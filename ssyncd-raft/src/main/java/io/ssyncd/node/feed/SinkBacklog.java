@@ -122,7 +122,7 @@ final class SinkBacklog {
     written = changes;
   }
 
-  synchronized CountersAtWriteStart onWriteStarted(long nowNanos) {
+  synchronized CountersAtWriteStart markWriteStartedAndCaptureCounters(long nowNanos) {
     CountersAtWriteStart write = new CountersAtWriteStart(changes, losses, nowNanos);
     running = write;
     writtenNanos = null;

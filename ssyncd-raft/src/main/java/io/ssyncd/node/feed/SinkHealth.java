@@ -5,7 +5,7 @@ import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
-import io.ssyncd.node.warning.WarningSubjects;
+import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
@@ -77,7 +77,8 @@ public final class SinkHealth {
     }
   }
 
-  private void transitionAfterWrite(SinkState next, @Nullable Object writeToken) {
+  private void transitionUnlessPromotionWriteIsRunning(
+      SinkState next, @Nullable Object writeToken) {
     if (promotionWrite == null || promotionWrite == writeToken) {
       promotionWrite = null;
       transitionTo(next);
@@ -114,7 +115,8 @@ public final class SinkHealth {
     lastError = null;
     writes++;
     boolean complete = reports.stream().allMatch(ScopeReport::complete);
-    transitionAfterWrite(complete ? SinkState.VERIFIED : SinkState.PARTIAL, writeToken);
+    transitionUnlessPromotionWriteIsRunning(
+        complete ? SinkState.VERIFIED : SinkState.PARTIAL, writeToken);
     logUnrestoredRecordsIfReasonsChanged();
   }
 
@@ -142,7 +144,7 @@ public final class SinkHealth {
       log.warn(
           "{}: {} {} could not be restored on this host ({}), so clients may reach other backends."
               + " Run ssyncdctl write all --dry-run for details.",
-          WarningSubjects.ofFeed(feed),
+          WarningSubjectNames.ofFeed(feed),
           count,
           count == 1 ? "record" : "records",
           String.join(", ", reasons));
@@ -173,7 +175,7 @@ public final class SinkHealth {
    */
   synchronized void onWriteFailed(Object writeToken, String error) {
     onWriteAborted(writeToken, error);
-    transitionAfterWrite(SinkState.FAILED, writeToken);
+    transitionUnlessPromotionWriteIsRunning(SinkState.FAILED, writeToken);
   }
 
   /**
@@ -207,7 +209,7 @@ public final class SinkHealth {
    *
    * @param isResolved tests whether the failures in a report are obsolete
    */
-  void clearPartialWriteStateIfResolved(
+  void clearPartialStateIfFailuresAreObsolete(
       TableView table, long nowNanos, Predicate<ScopeReport> isResolved) {
     NodeStatus.SinkStatus now = status();
     Instant written = now.lastWrite();
@@ -242,7 +244,7 @@ public final class SinkHealth {
   }
 
   /** Returns a warning if the last write failed or was incomplete, or null. */
-  synchronized @Nullable Warning warning() {
+  synchronized @Nullable Warning failedOrPartialWriteWarning() {
     if (state == SinkState.FAILED) {
       return WarningCatalogue.SINK_FAILED.createWarning(
           "The records of " + feed + " could not be restored on this host: " + lastError);
@@ -262,7 +264,7 @@ public final class SinkHealth {
    * Returns whether this member, as a new leader, is still restoring its records, or whether the
    * last write failed.
    */
-  synchronized boolean isRestoringOrHasLastWriteFailed() {
+  synchronized boolean isRestoringOrLastWriteFailed() {
     return state == SinkState.WRITING || state == SinkState.FAILED;
   }
 

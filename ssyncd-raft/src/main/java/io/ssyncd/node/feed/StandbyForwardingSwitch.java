@@ -58,7 +58,7 @@ public final class StandbyForwardingSwitch {
     List<Figure> metrics();
   }
 
-  private enum SourceMode {
+  private enum ChangeReportingMode {
     STOPPED,
     STANDBY,
     INGESTING
@@ -66,7 +66,7 @@ public final class StandbyForwardingSwitch {
 
   private final LocalFeed local;
   private volatile @Nullable ForwardingQueue queue;
-  private SourceMode mode = SourceMode.STOPPED;
+  private ChangeReportingMode mode = ChangeReportingMode.STOPPED;
   private LongSupplier unwrittenMerges = () -> 0;
   private long lastDrainedNanos = System.nanoTime();
   private boolean vipKnown;
@@ -99,7 +99,7 @@ public final class StandbyForwardingSwitch {
   public void tick(VipWatch vip) {
     vipKnown = vip.isVipLocationKnown();
     ForwardingQueue to = queue;
-    if (to == null || mode == SourceMode.INGESTING) {
+    if (to == null || mode == ChangeReportingMode.INGESTING) {
       return;
     }
     long now = System.nanoTime();
@@ -109,10 +109,10 @@ public final class StandbyForwardingSwitch {
       neededUntilNanos = now + LINGER.toNanos();
     }
     boolean needed = now - neededUntilNanos < 0;
-    if (needed && mode == SourceMode.STOPPED) {
+    if (needed && mode == ChangeReportingMode.STOPPED) {
       startStandbyMode(to);
-    } else if (!needed && mode == SourceMode.STANDBY) {
-      mode = SourceMode.STOPPED;
+    } else if (!needed && mode == ChangeReportingMode.STANDBY) {
+      mode = ChangeReportingMode.STOPPED;
       local.invokeEndpoint(end -> end.source().stop());
     }
   }
@@ -150,7 +150,7 @@ public final class StandbyForwardingSwitch {
   }
 
   void onIngestStarted() {
-    switchMode(SourceMode.INGESTING);
+    switchMode(ChangeReportingMode.INGESTING);
   }
 
   /**
@@ -161,7 +161,7 @@ public final class StandbyForwardingSwitch {
   void onIngestStopped() {
     ForwardingQueue to = queue;
     if (to == null) {
-      mode = SourceMode.STOPPED;
+      mode = ChangeReportingMode.STOPPED;
       local.invokeEndpoint(end -> end.source().stop());
     } else {
       neededUntilNanos = System.nanoTime() + LINGER.toNanos();
@@ -170,13 +170,13 @@ public final class StandbyForwardingSwitch {
   }
 
   private void startStandbyMode(ForwardingQueue forwardingQueue) {
-    switchMode(SourceMode.STANDBY);
+    switchMode(ChangeReportingMode.STANDBY);
     local.invokeEndpoint(
         end -> end.source().startReportingChangesOnFollower(forwardingQueue, sinceMs));
   }
 
-  private void switchMode(SourceMode next) {
-    if (mode == SourceMode.STOPPED) {
+  private void switchMode(ChangeReportingMode next) {
+    if (mode == ChangeReportingMode.STOPPED) {
       HostClock clock = HostClock.system();
       long nowMs = local.feed().kind().isProxy() ? clock.clusterTimeMillis() : clock.millis();
       sinceMs = nowMs - STARTUP_REPORT_WINDOW.toMillis();

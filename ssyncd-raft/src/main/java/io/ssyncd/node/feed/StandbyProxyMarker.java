@@ -40,7 +40,7 @@ public final class StandbyProxyMarker {
    * Records that this host's proxies also run while the host is a standby, and writes the marker
    * file asynchronously. Called on the node thread.
    */
-  void rememberThatProxiesRunOnStandby() {
+  void markProxiesAsExpectedToRunOnStandby() {
     if (!set) {
       set = true;
       writer.execute(this::writeMarkerFile);

@@ -41,10 +41,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>During a write, a proxy may fail to report the sessions that its clients create. A proxy with
  * client traffic is therefore written only if ssyncd can recover those sessions afterwards; see
- * {@link WriteOrder#ofStandbySyncToProxyWithClients}.
+ * {@link WriteOrder#ofStandbySyncWhileProxyMayServeClients}.
  *
- * <p>Confined to the node thread, except for {@link #stopUnlessFollower}, the status getters and
- * the {@link TableListener} methods. The listener methods must receive every log entry.
+ * <p>Confined to the node thread, except for {@link #cancelStandbySyncUnlessFollower}, the status
+ * getters and the {@link TableListener} methods. The listener methods must receive every log entry.
  */
 public final class StandbySyncScheduler implements TableListener {
   /**
@@ -72,7 +72,7 @@ public final class StandbySyncScheduler implements TableListener {
   private final BooleanSupplier caughtUp;
   private final Supplier<VipWatch> vip;
   private volatile CpuBudget budget;
-  private final SortedMap<Feed, StandbyFeedSync> feedSyncs = new ConcurrentSkipListMap<>();
+  private final SortedMap<Feed, StandbySyncTracker> feedSyncs = new ConcurrentSkipListMap<>();
   private volatile boolean following;
   private @Nullable Long lastLeaderNanos;
 
@@ -103,10 +103,10 @@ public final class StandbySyncScheduler implements TableListener {
    * a follower. Otherwise they would delay the writes with which this member, as a new leader,
    * restores its records. Thread-safe.
    */
-  public void stopUnlessFollower(Role role) {
+  public void cancelStandbySyncUnlessFollower(Role role) {
     if (role != Role.FOLLOWER) {
       following = false;
-      feedSyncs.values().forEach(StandbyFeedSync::cancelWrite);
+      feedSyncs.values().forEach(StandbySyncTracker::cancelWrite);
     }
   }
 
@@ -117,7 +117,7 @@ public final class StandbySyncScheduler implements TableListener {
     }
     config = newSettings;
     if (newSettings.isNone()) {
-      feedSyncs.values().forEach(StandbyFeedSync::cancelWrite);
+      feedSyncs.values().forEach(StandbySyncTracker::cancelWrite);
       feedSyncs.clear();
     }
   }
@@ -146,7 +146,7 @@ public final class StandbySyncScheduler implements TableListener {
       return;
     }
     updateListOfFarmsAndTablesToSync();
-    for (StandbyFeedSync feed : feedSyncs.values()) {
+    for (StandbySyncTracker feed : feedSyncs.values()) {
       LocalFeed local = feed.localFeed();
       String serving = explainWhyProxyMayHaveClients(feed, now);
       String why = local.standbyForwardingSwitch().canForwardToLeader() ? null : serving;
@@ -169,13 +169,13 @@ public final class StandbySyncScheduler implements TableListener {
    */
   private void updateListOfFarmsAndTablesToSync() {
     List<LocalFeed> open =
-        feeds.activeFeeds().stream()
+        feeds.feedsIncludingThoseThatFailedToOpen().stream()
             .filter(local -> local.isOpen() && config.keeps(local.feed()))
             .toList();
     feedSyncs.values().removeIf(each -> !open.contains(each.localFeed()));
     for (LocalFeed local : open) {
       feedSyncs.computeIfAbsent(
-          local.feed(), unused -> new StandbyFeedSync(local, new Backoff(RETRY, RETRY_MAX)));
+          local.feed(), unused -> new StandbySyncTracker(local, new Backoff(RETRY, RETRY_MAX)));
     }
   }
 
@@ -183,7 +183,7 @@ public final class StandbySyncScheduler implements TableListener {
    * Returns why clients may be using the local proxy. Returns null if the proxy is idle, and always
    * for kernel tables.
    */
-  private @Nullable String explainWhyProxyMayHaveClients(StandbyFeedSync feed, long nowNanos) {
+  private @Nullable String explainWhyProxyMayHaveClients(StandbySyncTracker feed, long nowNanos) {
     if (!feed.feed().kind().isProxy()) {
       return null;
     }
@@ -207,7 +207,7 @@ public final class StandbySyncScheduler implements TableListener {
         : null;
   }
 
-  private void startStandbySyncWrite(StandbyFeedSync feed, boolean proxyMayHaveClients) {
+  private void startStandbySyncWrite(StandbySyncTracker feed, boolean proxyMayHaveClients) {
     CancellableTask<List<ScopeReport>> write =
         feed.startWrite(
             table, new StandbySyncAbortCheck(feed, proxyMayHaveClients), proxyMayHaveClients);
@@ -233,12 +233,12 @@ public final class StandbySyncScheduler implements TableListener {
    * follower, or clients start using a proxy that was idle when the write began.
    */
   private final class StandbySyncAbortCheck implements WriteOrder.Fence {
-    private final StandbyFeedSync feed;
+    private final StandbySyncTracker feed;
     private final long trafficAtStart;
 
     private final boolean serving;
 
-    StandbySyncAbortCheck(StandbyFeedSync feed, boolean serving) {
+    StandbySyncAbortCheck(StandbySyncTracker feed, boolean serving) {
       this.serving = serving;
       this.feed = feed;
       this.trafficAtStart = feed.localFeed().source().recordChangesCausedByClients();
@@ -274,7 +274,9 @@ public final class StandbySyncScheduler implements TableListener {
     if (!mutations.isEmpty()) {
       // Report changed records to the sinks (Pound and kernel writers) in every Raft role. If this
       // member wins an election, the sinks must know which records still need writing.
-      feeds.activeFeeds().forEach(local -> local.sink().onRecordsChanged(mutations));
+      feeds
+          .feedsIncludingThoseThatFailedToOpen()
+          .forEach(local -> local.sink().onRecordsChanged(mutations));
     }
     if (!mutations.isEmpty() && !feedSyncs.isEmpty()) {
       Set<Scope> touched = changedScopes(mutations);
@@ -284,7 +286,7 @@ public final class StandbySyncScheduler implements TableListener {
               each -> {
                 Set<Scope> its =
                     touched.stream()
-                        .filter(each.localFeed().sink()::writesRecordsOf)
+                        .filter(each.localFeed().sink()::isDestinationForRecordsOf)
                         .collect(Collectors.toSet());
                 if (!its.isEmpty()) {
                   each.onReplicatedRecordsChanged(its);
@@ -301,12 +303,16 @@ public final class StandbySyncScheduler implements TableListener {
 
   @Override
   public void restored(long index) {
-    feeds.activeFeeds().forEach(local -> local.backlog().onStateReplacedBySnapshot());
+    feeds
+        .feedsIncludingThoseThatFailedToOpen()
+        .forEach(local -> local.backlog().onStateReplacedBySnapshot());
     requestFullSync();
   }
 
   private void requestFullSync() {
-    feeds.activeFeeds().forEach(local -> local.sink().onRecordsChanged(List.of()));
+    feeds
+        .feedsIncludingThoseThatFailedToOpen()
+        .forEach(local -> local.sink().onRecordsChanged(List.of()));
     feedSyncs.values().forEach(each -> each.onReplicatedRecordsChanged(Set.of()));
   }
 
@@ -337,22 +343,22 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   /** Returns the standby sync status, including its CPU usage. Thread-safe. */
-  public FollowedSinks status() {
+  public FollowedSinks standbySyncStatus() {
     return new FollowedSinks(
         budget.recentUsage(System.nanoTime()),
         budget.limitAsFractionOfCore(),
-        feedSyncs.values().stream().map(StandbyFeedSync::status).toList());
+        feedSyncs.values().stream().map(StandbySyncTracker::standbySyncStatus).toList());
   }
 
-  private static Optional<String> explainWhySyncIsBehind(StandbyFeedSync feed, long nowNanos) {
-    String paused = feed.status().paused();
+  private static Optional<String> explainWhySyncIsBehind(StandbySyncTracker feed, long nowNanos) {
+    String paused = feed.standbySyncStatus().paused();
     return paused == null && feed.isInitialSyncOverdue(nowNanos, INITIAL_SYNC_WARNING_DELAY)
         ? Optional.of("the initial sync is still in progress")
         : Optional.ofNullable(paused);
   }
 
   /** Returns a warning if standby sync is paused or its initial sync is slow, or null. */
-  public @Nullable Warning warning() {
+  public @Nullable Warning pausedOrIncompleteSyncWarning() {
     long now = System.nanoTime();
     String paused =
         feedSyncs.values().stream()

@@ -4,7 +4,7 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
-import io.ssyncd.node.warning.WarningSubjects;
+import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.table.TableView;
@@ -84,12 +84,13 @@ public final class UnrestorableRecordsCheck {
    * @param isReplicatedByAnotherMember tests whether another member replicates the named farm or
    *     record kind
    */
-  public Map<String, Readiness> readiness(Predicate<String> isReplicatedByAnotherMember) {
+  public Map<String, Readiness> readinessByFarmOrRecordKind(
+      Predicate<String> isReplicatedByAnotherMember) {
     Map<String, Readiness> subjects = new TreeMap<>();
     countUnrestorableRecordsByFeed()
         .forEach(
             (feed, count) -> {
-              String subject = WarningSubjects.ofFeed(feed);
+              String subject = WarningSubjectNames.ofFeed(feed);
               boolean stopped = table.stoppedFeeds().contains(feed);
               boolean notEnabled =
                   !stopped
@@ -134,7 +135,7 @@ public final class UnrestorableRecordsCheck {
    * Returns a warning if a failover to this member would not restore some records, or null.
    * Followers report it too, so that operators learn of it before a failover.
    */
-  public @Nullable Warning warning() {
+  public @Nullable Warning unrestorableRecordsWarning() {
     String text = describeUnrestorableRecords();
     return text == null
         ? null

@@ -70,9 +70,9 @@ public final class Histories {
     try {
       scanLock.acquire();
       try (LogCursor cursor = log.read()) {
-        return read(
+        return scanLogAndBuildHistory(
             cursor,
-            new HistoryScan(
+            new RecordHistoryLogScan(
                 keyFilter,
                 aliases,
                 currentKeys,
@@ -86,7 +86,7 @@ public final class Histories {
     }
   }
 
-  private static LogHistory read(LogCursor cursor, HistoryScan scan)
+  private static LogHistory scanLogAndBuildHistory(LogCursor cursor, RecordHistoryLogScan scan)
       throws LogUnavailableException, InterruptedException {
     Interner interner = new Interner();
     long from = 1;
@@ -99,7 +99,7 @@ public final class Histories {
       }
       for (LoggedEntry entry : slice.entries()) {
         try {
-          scan.processEntry(
+          scan.addEntryToHistories(
               entry.index(), entry.atMs(), EntryCodec.decode(entry.entry(), interner));
         } catch (MalformedEntryException e) {
           // The state machine also skipped this malformed entry, and has already logged it.

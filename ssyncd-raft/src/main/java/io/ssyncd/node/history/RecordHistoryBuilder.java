@@ -46,7 +46,7 @@ final class RecordHistoryBuilder {
     this.stateKnown = fromTheBeginning;
   }
 
-  void addCurrentKey(SessionKey recordKey) {
+  void addKeyFoundInReplicatedState(SessionKey recordKey) {
     currentKeys.add(recordKey);
   }
 

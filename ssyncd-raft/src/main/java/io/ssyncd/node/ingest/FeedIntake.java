@@ -48,7 +48,7 @@ public final class FeedIntake implements Intake {
   private final String name;
   private final TableView table;
   private final int maxKeys;
-  private final FeedCounters counters;
+  private final IngestQueueCounters counters;
   private final Runnable onChangeQueued;
   private final Runnable onReplaced;
   private final BooleanSupplier readsLabels;
@@ -76,7 +76,7 @@ public final class FeedIntake implements Intake {
       String name,
       TableView table,
       int maxKeys,
-      FeedCounters counters,
+      IngestQueueCounters counters,
       Runnable onChangeQueued,
       Runnable onReplaced,
       BooleanSupplier readsLabels) {
@@ -197,7 +197,7 @@ public final class FeedIntake implements Intake {
           if (!limits.tryAdmit(mutation)) {
             refused = true;
             counters.countRefusedRecord();
-          } else if (tryAddToBatch(batch, mutation)) {
+          } else if (addToBatchUnlessFull(batch, mutation)) {
             moved = true;
             inFlight.add(mutation);
           } else {
@@ -223,7 +223,7 @@ public final class FeedIntake implements Intake {
    * Adds a change to the batch and returns false if the batch is full. A change that cannot be
    * encoded is logged, dropped and reported as added.
    */
-  private boolean tryAddToBatch(BatchBuilder batch, Mutation mutation) {
+  private boolean addToBatchUnlessFull(BatchBuilder batch, Mutation mutation) {
     try {
       return batch.add(mutation);
     } catch (IllegalArgumentException e) {
@@ -237,7 +237,7 @@ public final class FeedIntake implements Intake {
    * Returns true if this queue has dropped changes in an overflow and has since drained enough for
    * the source to report all its records again. Returns true only once per overflow.
    */
-  boolean getAndClearResyncDue() {
+  boolean checkAndClearRecoveredFromOverflow() {
     synchronized (pending) {
       boolean caughtUp =
           pending.size() <= Math.min(RESYNC_THRESHOLD, maxKeys / 2) && bytes <= MAX_BYTES / 2;
@@ -269,7 +269,7 @@ public final class FeedIntake implements Intake {
   void close() {
     synchronized (pending) {
       closed = true;
-      passUncommittedRecordsToHandler();
+      handOffQueuedAndInFlightRecords();
       inFlight.clear();
       pending.clear();
       bytes = 0;
@@ -282,7 +282,7 @@ public final class FeedIntake implements Intake {
    * from {@link #setUncommittedRecordHandler}. Skips a proposed record if a queued change has since
    * replaced or deleted it.
    */
-  private void passUncommittedRecordsToHandler() {
+  private void handOffQueuedAndInFlightRecords() {
     Stream.concat(
             inFlight.stream()
                 .filter(each -> !pending.containsKey(keyOf(each)))

@@ -33,12 +33,12 @@ public final class ForwardedRecordMerger {
             "merged sessions",
             table,
             FeedIntake.MAX_KEYS,
-            new FeedCounters(),
+            new IngestQueueCounters(),
             ingest::onChangesQueued,
             () -> {},
             ingest::doAllMembersSupportPoundServiceLabels);
     intake.setAdmissionFilter(record -> shouldMerge(record, localTimeTable, aliases));
-    ingest.addWithPriority(intake);
+    ingest.addPriorityQueue(intake);
   }
 
   /**

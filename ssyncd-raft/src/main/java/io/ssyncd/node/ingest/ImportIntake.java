@@ -19,7 +19,7 @@ public final class ImportIntake extends RecordImport {
   private final TableView table;
   private final IngestBatcher ingest;
   private final FeedIntake intake;
-  private final FeedCounters counters = new FeedCounters();
+  private final IngestQueueCounters counters = new IngestQueueCounters();
 
   public ImportIntake(String name, TableView table, IngestBatcher ingest) {
     this.table = table;
@@ -33,7 +33,7 @@ public final class ImportIntake extends RecordImport {
             ingest::onChangesQueued,
             () -> {},
             ingest::doAllMembersSupportPoundServiceLabels);
-    ingest.add(intake);
+    ingest.addQueue(intake);
   }
 
   /**
@@ -81,6 +81,6 @@ public final class ImportIntake extends RecordImport {
 
   @Override
   public void close() {
-    ingest.remove(intake);
+    ingest.removeAndCloseQueue(intake);
   }
 }

@@ -90,7 +90,7 @@ public final class IngestBatcher {
       return new InFlightBatch(sequence, bytes, mutationCount, sourceQueues, /* retried= */ false);
     }
 
-    InFlightBatch asRetry() {
+    InFlightBatch copyMarkedAsRetried() {
       return new InFlightBatch(sequence, bytes, mutationCount, sourceQueues, true);
     }
   }
@@ -145,21 +145,21 @@ public final class IngestBatcher {
   }
 
   /** Registers a queue whose changes are included in future batches. Thread-safe. */
-  public void add(FeedIntake intake) {
+  public void addQueue(FeedIntake intake) {
     intakes.add(intake);
   }
 
   /** Registers the one queue whose changes come first in every batch. Thread-safe. */
-  void addWithPriority(FeedIntake intake) {
+  void addPriorityQueue(FeedIntake intake) {
     priorityIntake = intake;
-    add(intake);
+    addQueue(intake);
   }
 
   /** Unregisters and closes a queue, which drops its pending changes. Thread-safe. */
-  public void remove(FeedIntake intake) {
+  public void removeAndCloseQueue(FeedIntake intake) {
     intakes.remove(intake);
     intake.close();
-    thread.execute(this::completeDrainRequests);
+    thread.execute(this::notifyWaitersOfDrainedQueues);
   }
 
   /** Signals that a queue has new changes. Thread-safe; never blocks. */
@@ -183,7 +183,7 @@ public final class IngestBatcher {
           // Propose now instead of waiting out the pause between batches, because a leadership
           // handover may be waiting for this queue to empty.
           proposeNextBatch();
-          completeDrainRequests();
+          notifyWaitersOfDrainedQueues();
         });
     return done;
   }
@@ -196,7 +196,7 @@ public final class IngestBatcher {
       intake.close();
     }
     ended = true;
-    thread.execute(this::completeDrainRequests);
+    thread.execute(this::notifyWaitersOfDrainedQueues);
   }
 
   private void proposeNextBatch() {
@@ -220,9 +220,9 @@ public final class IngestBatcher {
       currentBatch = InFlightBatch.firstAttempt(sequence + 1, bytes, builder.mutations(), from);
       propose(currentBatch);
     } else {
-      completeDrainRequests();
+      notifyWaitersOfDrainedQueues();
       notifyCapacityAvailable();
-      scheduleRetryOfUpgradeBlockedChanges();
+      scheduleRetryOfChangesAwaitingUpgrade();
     }
   }
 
@@ -246,7 +246,7 @@ public final class IngestBatcher {
    * Schedules another attempt to propose the queued changes that are blocked until all members are
    * upgraded. No event signals the upgrade, so polling is needed.
    */
-  private void scheduleRetryOfUpgradeBlockedChanges() {
+  private void scheduleRetryOfChangesAwaitingUpgrade() {
     if (!pollScheduled && intakes.stream().anyMatch(intake -> !intake.isEmpty())) {
       pollScheduled = true;
       NodeLoop.Timer unused =
@@ -337,7 +337,7 @@ public final class IngestBatcher {
     if (error instanceof LogUnavailableException || error instanceof RejectedExecutionException) {
       counters.countRetry();
       log.debug("Retrying batch {} of changes: {}", failedBatch.sequence(), error.getMessage());
-      InFlightBatch again = failedBatch.asRetry();
+      InFlightBatch again = failedBatch.copyMarkedAsRetried();
       currentBatch = again;
       NodeLoop.Timer unused = thread.schedule(backoff.nextDelay(), () -> propose(again));
     } else {
@@ -358,7 +358,7 @@ public final class IngestBatcher {
     currentBatch = null;
     batchInFlight = false;
     proposeNextBatch();
-    completeDrainRequests();
+    notifyWaitersOfDrainedQueues();
     notifyCapacityAvailable();
   }
 
@@ -370,7 +370,7 @@ public final class IngestBatcher {
    */
   private void notifyCapacityAvailable() {
     for (FeedIntake intake : intakes) {
-      if (intake.getAndClearResyncDue()) {
+      if (intake.checkAndClearRecoveredFromOverflow()) {
         onCapacityAvailable.accept(intake);
       }
     }
@@ -381,7 +381,7 @@ public final class IngestBatcher {
     onFailure.accept(why);
   }
 
-  private void completeDrainRequests() {
+  private void notifyWaitersOfDrainedQueues() {
     InFlightBatch now = currentBatch;
     drains.removeIf(
         drain -> {

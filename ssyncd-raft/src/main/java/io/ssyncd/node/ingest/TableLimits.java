@@ -58,7 +58,7 @@ public final class TableLimits {
    * Returns whether the record count is below 95% of the configured maximum. Records that were
    * rejected while the maximum was reached can then be read again from Pound or the kernel.
    */
-  public boolean isRecordCountSafelyBelowLimit(Kind kind) {
+  public boolean isRecordCountBelowLowWatermark(Kind kind) {
     return table.count(kind) < maxRecords(kind) * LOW_WATERMARK_RATIO;
   }
 

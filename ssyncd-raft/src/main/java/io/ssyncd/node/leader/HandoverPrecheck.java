@@ -36,7 +36,7 @@ public record HandoverPrecheck(
 
   /**
    * Decides whether a handover to the member should proceed, wait or be refused; see {@link
-   * io.ssyncd.node.SyncNode#checkTransfer}.
+   * io.ssyncd.node.SyncNode#checkLeadershipTransfer}.
    */
   public TransferCheck check(@Nullable String targetMember) {
     String name = targetMember == null ? successors.findBestSuccessor().orElse(null) : targetMember;
@@ -113,7 +113,9 @@ public record HandoverPrecheck(
           if (vipFollowsLeader) {
             return Readiness.unavailable(subjectReadiness.reason());
           }
-          return readiness.reported() ? subjectReadiness : subjectReadiness.asIntendedByOperator();
+          return readiness.reported()
+              ? subjectReadiness
+              : subjectReadiness.asDeliberateLimitation();
         });
     return MemberReadiness.of(subjects);
   }

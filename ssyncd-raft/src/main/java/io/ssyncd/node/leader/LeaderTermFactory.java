@@ -6,19 +6,19 @@ import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.clock.LeaderClockOffset;
+import io.ssyncd.node.clock.LeaderClockTimestampConverter;
 import io.ssyncd.node.clock.LocalTimeTableView;
-import io.ssyncd.node.clock.TimestampRebase;
 import io.ssyncd.node.feed.LeaderFeed;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.ingest.FeedCounters;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.ForwardedRecordMerger;
 import io.ssyncd.node.ingest.IngestBatcher;
 import io.ssyncd.node.ingest.IngestCounters;
+import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.ingest.TableLimits;
 import io.ssyncd.node.members.UpgradeGate;
-import io.ssyncd.node.service.ClusterServices;
+import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.table.SessionTable;
 import java.util.concurrent.CompletableFuture;
 
@@ -26,7 +26,7 @@ import java.util.concurrent.CompletableFuture;
  * Creates the components of one leader term: the batcher that proposes changes, and the per-term
  * state of each replicated farm and record kind.
  */
-public final class LeaderTermFactory implements PromotionDelegate {
+public final class LeaderTermFactory implements PromotionActions {
   private final NodeConfig config;
   private final NodeTuning tuning;
   private final NodeLoop loop;
@@ -36,7 +36,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
   private final TableLimits limits;
   private final UpgradeGate gate;
   private final LocalFeedRegistry feeds;
-  private final ClusterServices services;
+  private final ClusterServiceRegistry services;
   private final LeadershipTransferCoordinator transfers;
   private final LeaderClockOffset clock;
   private final IngestCounters ingested = new IngestCounters();
@@ -57,7 +57,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
       TableLimits limits,
       UpgradeGate gate,
       LocalFeedRegistry feeds,
-      ClusterServices services,
+      ClusterServiceRegistry services,
       LeadershipTransferCoordinator transfers,
       LeaderClockOffset clock) {
     this.config = config;
@@ -81,7 +81,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
 
   @Override
   public LeaderFeeds createLeaderFeeds(LeaderTerm leaderTerm, Promotion promotion) {
-    feeds.openStartedAndCloseStoppedFeeds();
+    feeds.reconcileEndpointsWithReplicationState();
     IngestBatcher ingest =
         new IngestBatcher(
             leaderTerm,
@@ -99,13 +99,13 @@ public final class LeaderTermFactory implements PromotionDelegate {
             "ages of records",
             table,
             FeedIntake.MAX_KEYS,
-            new FeedCounters(),
+            new IngestQueueCounters(),
             ingest::onChangesQueued,
             () -> {},
             ingest::doAllMembersSupportPoundServiceLabels);
-    ingest.add(rebaseIntake);
-    TimestampRebase rebase =
-        new TimestampRebase(
+    ingest.addQueue(rebaseIntake);
+    LeaderClockTimestampConverter rebase =
+        new LeaderClockTimestampConverter(
             table, clock, leaderTerm, rebaseIntake, () -> ingest.whenDrained(rebaseIntake), loop);
     return new LeaderFeeds(
         config.promotion().write(),
@@ -122,8 +122,8 @@ public final class LeaderTermFactory implements PromotionDelegate {
                 tuning,
                 table,
                 rebase,
-                promotion::startDueWritesAndUpdateState),
-        feeds.activeFeeds());
+                promotion::restoreRecordsAndAdvancePromotion),
+        feeds.feedsIncludingThoseThatFailedToOpen());
   }
 
   @Override

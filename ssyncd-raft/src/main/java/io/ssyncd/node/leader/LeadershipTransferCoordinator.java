@@ -17,7 +17,7 @@ import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.SuccessorSelector;
 import io.ssyncd.node.readiness.HandoverPolicy;
 import io.ssyncd.node.readiness.MemberReadinessRanking;
-import io.ssyncd.node.service.ClusterServices;
+import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.warning.WarningCatalogue;
 import java.time.Duration;
 import java.util.List;
@@ -64,7 +64,7 @@ public final class LeadershipTransferCoordinator {
   private final ClusterMemberView members;
   private final SuccessorSelector successors;
   private final HandoverPolicy policy;
-  private final ClusterServices services;
+  private final ClusterServiceRegistry services;
   private final Backoff retryBackoff;
   private boolean transferInProgress;
   private long vipHolderSinceNanos;
@@ -84,7 +84,7 @@ public final class LeadershipTransferCoordinator {
       ReplicatedLog raft,
       ClusterMemberView members,
       SuccessorSelector successors,
-      ClusterServices services) {
+      ClusterServiceRegistry services) {
     this.services = services;
     this.tuning = tuning;
     this.witness = config.witness();
@@ -104,7 +104,7 @@ public final class LeadershipTransferCoordinator {
     return warning;
   }
 
-  public @Nullable Warning missingSessionEventsWarning() {
+  public @Nullable Warning poundSendsNoEventsWarning() {
     return noEventsWarning;
   }
 
@@ -149,7 +149,7 @@ public final class LeadershipTransferCoordinator {
         return failWithLogUnavailable(
             best.get() + " cannot serve clients (" + its.describe() + ")");
       }
-      return services.transferLeadershipWithServiceHooks(raft, best.get());
+      return services.transferLeadershipAndNotifyServices(raft, best.get());
     }
     Optional<LogMember> successor =
         raft.members().stream().filter(one -> one.name().equals(member)).findFirst();
@@ -167,7 +167,7 @@ public final class LeadershipTransferCoordinator {
                   + " is in maintenance mode. Run ssyncdctl maintenance off on that member"
                   + " first."));
     }
-    return services.transferLeadershipWithServiceHooks(raft, member);
+    return services.transferLeadershipAndNotifyServices(raft, member);
   }
 
   private static CompletableFuture<Void> failWithLogUnavailable(String why) {
@@ -180,7 +180,7 @@ public final class LeadershipTransferCoordinator {
    *
    * @param isLeader whether this member is currently the leader
    */
-  public void handOverBecauseThisMemberMustNotLead(boolean isLeader) {
+  public void handOverAsWitnessOrInMaintenanceMode(boolean isLeader) {
     if (!isLeader) {
       warning = null;
     } else {
@@ -261,7 +261,7 @@ public final class LeadershipTransferCoordinator {
     LogStatus status = raft.status();
     betterLeader =
         successors
-            .findBestSuccessorMatching(policy::wouldEventuallyHandOverTo, status)
+            .findBestSuccessorMatching(policy::wouldHandOverIfProblemsPersist, status)
             .orElse(null);
     otherMemberServesMore =
         now - begunNanos >= STARTUP_GRACE_PERIOD.toNanos()
@@ -270,7 +270,7 @@ public final class LeadershipTransferCoordinator {
         isLeader
             ? successors.findBestSuccessorMatching(policy::shouldHandOverNowTo, status).orElse(null)
             : null;
-    updateMissingSessionEventsWarning(
+    updatePoundSendsNoEventsWarning(
         isLeader
             ? FarmHealth.of(readiness).farmsWithProblem(FarmHealth.FarmProblemType.DEAF)
             : List.of());
@@ -279,7 +279,8 @@ public final class LeadershipTransferCoordinator {
           "This leader is not ready to serve clients ({}). {} is better prepared to lead.",
           readiness.describe(),
           successor);
-      startTransfer(successor, policy.recordHandoverAndGetNextDelay(), retryBackoff.nextDelay());
+      startTransfer(
+          successor, policy.recordHandoverAndGetPauseBeforeNext(), retryBackoff.nextDelay());
     }
   }
 
@@ -291,7 +292,7 @@ public final class LeadershipTransferCoordinator {
     handOverIfNotReady(/* isLeader= */ false, readiness);
   }
 
-  private void updateMissingSessionEventsWarning(List<String> farms) {
+  private void updatePoundSendsNoEventsWarning(List<String> farms) {
     if (farms.isEmpty()) {
       noEventsWarning = null;
       return;

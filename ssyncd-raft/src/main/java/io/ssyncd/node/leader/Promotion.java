@@ -43,8 +43,8 @@ import org.slf4j.LoggerFactory;
  *       instead.
  * </ul>
  *
- * <p>Confined to the node thread, except for {@link #abortWritesIfDeposed} and {@link
- * #stateSnapshot}.
+ * <p>Confined to the node thread, except for {@link #abortLeaderWritesIfRoleOrTermChanged} and
+ * {@link #stateSnapshot}.
  */
 public final class Promotion {
   private static final Logger log = LoggerFactory.getLogger(Promotion.class);
@@ -60,8 +60,8 @@ public final class Promotion {
   private final Proposer proposer;
   private final SessionTable table;
   private final PromotionState state;
-  private final PromotionDelegate delegate;
-  private final IngestGate gate;
+  private final PromotionActions delegate;
+  private final IngestPreconditions gate;
   private final Backoff restartBackoff;
   private final BooleanSupplier mustNotLead;
 
@@ -86,14 +86,14 @@ public final class Promotion {
       Proposer proposer,
       SessionTable table,
       BooleanSupplier mustNotLead,
-      PromotionDelegate delegate,
+      PromotionActions delegate,
       Runnable changed) {
     this.config = config;
     this.loop = loop;
     this.proposer = proposer;
     this.table = table;
     this.state = new PromotionState(changed);
-    this.gate = new IngestGate(config.promotion().deadline());
+    this.gate = new IngestPreconditions(config.promotion().deadline());
     this.mustNotLead = mustNotLead;
     this.delegate = delegate;
     this.restartBackoff = new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax());
@@ -120,7 +120,7 @@ public final class Promotion {
    * Aborts the leader's writes immediately if its role or term has changed, without waiting for the
    * node thread. Thread-safe.
    */
-  public void abortWritesIfDeposed(Role role, long inTerm) {
+  public void abortLeaderWritesIfRoleOrTermChanged(Role role, long inTerm) {
     LeaderTerm now = leaderTerm;
     if (now != null && (role != Role.LEADER || now.term() != inTerm)) {
       now.end();
@@ -181,10 +181,12 @@ public final class Promotion {
                 "The first log entry of term " + now.term(),
                 open)
             .whenComplete(
-                (done, error) -> loop.execute(() -> onFirstEntryCommittedOrFailed(now, error)));
+                (done, error) ->
+                    loop.execute(() -> onFirstEntryOfTermCommittedOrFailed(now, error)));
   }
 
-  private void onFirstEntryCommittedOrFailed(LeaderTerm proposingTerm, @Nullable Throwable error) {
+  private void onFirstEntryOfTermCommittedOrFailed(
+      LeaderTerm proposingTerm, @Nullable Throwable error) {
     if (error == null) {
       continueOrRestartPromotion();
     } else if (isWaitingForFirstEntryOfTerm(proposingTerm)) {
@@ -215,7 +217,7 @@ public final class Promotion {
     if (isWaitingForFirstEntryOfTerm(now)) {
       OptionalLong index = table.appliedAt(now.firstEntryRequestId());
       if (index.isPresent()) {
-        if (isStillLeaderOfPeriodStartingAt(index.getAsLong())) {
+        if (isOwnLeadershipPeriodStillCurrent(index.getAsLong())) {
           onFirstEntryOfTermApplied(now, index.getAsLong());
         } else {
           restartPromotion(
@@ -223,7 +225,7 @@ public final class Promotion {
         }
       }
     } else if (now.firstEntryIndex() != 0
-        && !isStillLeaderOfPeriodStartingAt(now.firstEntryIndex())) {
+        && !isOwnLeadershipPeriodStillCurrent(now.firstEntryIndex())) {
       restartPromotion(
           describeWhatEndedLeadershipPeriod()
               + " superseded this member's epoch "
@@ -235,7 +237,7 @@ public final class Promotion {
    * Returns whether the given epoch (leadership period) is still the current one and belongs to
    * this member. A later leader's first log entry or a snapshot restore ends an epoch.
    */
-  private boolean isStillLeaderOfPeriodStartingAt(long periodStartIndex) {
+  private boolean isOwnLeadershipPeriodStillCurrent(long periodStartIndex) {
     return table.epoch() == periodStartIndex && config.name().equals(table.ingester());
   }
 
@@ -257,7 +259,7 @@ public final class Promotion {
     transitionTo(
         NodeState.WRITING,
         "Restoring the replicated records to Pound and the kernel on this host.");
-    startDueWritesAndUpdateState();
+    restoreRecordsAndAdvancePromotion();
   }
 
   /**
@@ -343,7 +345,7 @@ public final class Promotion {
    */
   public void stopIngest() {
     gate.close();
-    startDueWritesAndUpdateState();
+    restoreRecordsAndAdvancePromotion();
   }
 
   /** Ends the current leader term and prevents further promotions. */
@@ -369,18 +371,18 @@ public final class Promotion {
       startPromotion();
     }
     gate.update(status, vipMayBeOnThisHost);
-    startDueWritesAndUpdateState();
+    restoreRecordsAndAdvancePromotion();
   }
 
   /** Starts the writes that are due and performs any state transition whose conditions are met. */
-  public void startDueWritesAndUpdateState() {
+  public void restoreRecordsAndAdvancePromotion() {
     LeaderFeeds sinks = feeds;
     LeaderTerm now = leaderTerm;
     if (sinks == null || now == null || now.hasEnded()) {
       return;
     }
     sinks.startRestoringRecordsInConfiguredOrder();
-    if (!verified && startClusterServicesOnceAndCheckIfReady(now) && sinks.areAllSinksWritten()) {
+    if (!verified && ensureServicesStartedAndCheckIfReady(now) && sinks.areAllSinksWritten()) {
       verified = true;
       String outcome = describePromotionOutcome(sinks.countUnrestoredRecords());
       if (state.currentState() == NodeState.WRITING) {
@@ -420,13 +422,14 @@ public final class Promotion {
    * on this leader. The first call starts them. They start without waiting for the writes to Pound
    * and the kernel, so that an unreachable Pound cannot block them.
    */
-  private boolean startClusterServicesOnceAndCheckIfReady(LeaderTerm activeTerm) {
+  private boolean ensureServicesStartedAndCheckIfReady(LeaderTerm activeTerm) {
     CompletableFuture<Void> begun = services;
     if (begun == null) {
       begun = delegate.startServices(activeTerm);
       services = begun;
       var unused =
-          begun.whenComplete((done, error) -> loop.execute(this::startDueWritesAndUpdateState));
+          begun.whenComplete(
+              (done, error) -> loop.execute(this::restoreRecordsAndAdvancePromotion));
     }
     return begun.isDone();
   }

@@ -76,7 +76,7 @@ public final class QuorumLossRecovery {
   private final List<Kind> kinds;
   private final Function<WriteRequest, CompletableFuture<WriteReport>> write;
   private final Supplier<VipWatch> vip;
-  private final ClusterContents contents;
+  private final EmptyClusterCheck contents;
   private final ClusterMemberView members;
 
   /**
@@ -118,7 +118,7 @@ public final class QuorumLossRecovery {
       LocalFeedRegistry feeds,
       Function<WriteRequest, CompletableFuture<WriteReport>> write,
       Supplier<VipWatch> vip,
-      ClusterContents contents,
+      EmptyClusterCheck contents,
       ClusterMemberView members) {
     this.self = config.name();
     this.minOutage = config.log().electionTimeout().multipliedBy(MIN_OUTAGE_ELECTION_TIMEOUTS);
@@ -155,7 +155,10 @@ public final class QuorumLossRecovery {
    * publishes its status.
    */
   public void detectSessionsThatPredateCluster() {
-    if (!servedWithoutQuorum && mayPredateCluster && vip.get().holdsVip() && contents.isEmpty()) {
+    if (!servedWithoutQuorum
+        && mayPredateCluster
+        && vip.get().holdsVip()
+        && contents.isKnownOrAssumedEmpty()) {
       servedWithoutQuorum = true;
       servedBeforeCluster = true;
       log.info(
@@ -188,14 +191,16 @@ public final class QuorumLossRecovery {
     }
     servedBeforeCluster &= !view.leads();
     mayPredateCluster =
-        mayPredateCluster && view.state() != NodeState.INGESTING && !isOtherLeaderServing(status);
+        mayPredateCluster
+            && view.state() != NodeState.INGESTING
+            && !isAnotherMemberLeadingAndServingClients(status);
     if (servedBeforeCluster && contents.hasRecords()) {
       finishRecovery("the cluster already holds records");
     }
     if (!status.quorum()) {
       quorumRestoredNanos = null;
       stopWaitingForLocalSessionsToCommit();
-      handleNoQuorum(localReplicaRestored, now);
+      keepServingWithoutQuorumIfHoldingVip(localReplicaRestored, now);
     } else {
       quorumLostNanos = null;
       tries = 0;
@@ -205,7 +210,7 @@ public final class QuorumLossRecovery {
         if (areLocalSessionsCommitted(view, whenLocalChangesCommitted, now)) {
           finishRecovery("this member is the leader, and its local sessions are now replicated");
         } else {
-          handleQuorumRestored(status, view.state(), now - quorumRestoredNanos);
+          requestLeadershipOrEndRecovery(status, view.state(), now - quorumRestoredNanos);
         }
       }
     }
@@ -215,14 +220,14 @@ public final class QuorumLossRecovery {
    * Returns whether another member is the leader and receives the client traffic. If so, this host
    * has no sessions from before the cluster was formed, even if it gets the VIP later.
    */
-  private boolean isOtherLeaderServing(LogStatus status) {
+  private boolean isAnotherMemberLeadingAndServingClients(LogStatus status) {
     String leader = status.leader();
     return leader != null
         && !vip.get().mayHoldVip()
         && members.state(leader) == NodeState.INGESTING;
   }
 
-  private void handleNoQuorum(boolean localReplicaRestored, long nowNanos) {
+  private void keepServingWithoutQuorumIfHoldingVip(boolean localReplicaRestored, long nowNanos) {
     quorumLostNanos = quorumLostNanos == null ? Long.valueOf(nowNanos) : quorumLostNanos;
     if (!vip.get().holdsVip()) {
       return;
@@ -230,14 +235,14 @@ public final class QuorumLossRecovery {
     if (!localReplicaRestored) {
       if (nowNanos - quorumLostNanos >= deadline.toNanos()
           && mayStartRestoreFromLocalReplica(nowNanos)) {
-        restoreFromLocalReplica(WriteRequest.ofLocalReplicaWithoutQuorum(ALL, null));
+        restoreFromLocalReplica(WriteRequest.ofQuorumlessWriteFromLocalReplica(ALL, null));
       }
     } else if (nowNanos - quorumLostNanos >= minOutage.toNanos()) {
       if (warning == null || servedBeforeCluster) {
         markServingWithoutQuorum();
       }
       if (mayStartRestoreFromLocalReplica(nowNanos)) {
-        restoreOutdatedSinksFromLocalReplica();
+        restoreOutdatedProxiesAndKernelTables();
       }
     }
   }
@@ -286,7 +291,7 @@ public final class QuorumLossRecovery {
     merged = null;
   }
 
-  private void handleQuorumRestored(
+  private void requestLeadershipOrEndRecovery(
       LogStatus status, NodeState state, long nanosSinceQuorumRestored) {
     if (state == NodeState.INGESTING) {
       return;
@@ -336,7 +341,7 @@ public final class QuorumLossRecovery {
    * skipped, because every write makes a Pound that serves clients send all its sessions, which is
    * expensive.
    */
-  private void restoreOutdatedSinksFromLocalReplica() {
+  private void restoreOutdatedProxiesAndKernelTables() {
     List<LocalFeed> lacking =
         feeds.listOpenFeedsOfKinds(kinds).stream()
             .filter(local -> local.sink().needsWrite())
@@ -344,7 +349,8 @@ public final class QuorumLossRecovery {
     for (LocalFeed local : lacking) {
       Kind kind = local.feed().kind();
       Scope scope = kind.isProxy() ? new Scope(kind, local.feed().name()) : null;
-      restoreFromLocalReplica(WriteRequest.ofLocalReplicaWithoutQuorum(EnumSet.of(kind), scope));
+      restoreFromLocalReplica(
+          WriteRequest.ofQuorumlessWriteFromLocalReplica(EnumSet.of(kind), scope));
     }
   }
 

@@ -79,7 +79,7 @@ final class VipHoldDown {
   }
 
   /** Returns whether the VIP has been on this host long enough for leadership to follow it. */
-  boolean hasVipStayedLongEnough(long nowNanos) {
+  boolean hasHeldVipForHoldDownTime(long nowNanos) {
     return vipHere && nowNanos - arrivedNanos >= requiredStayNanos;
   }
 

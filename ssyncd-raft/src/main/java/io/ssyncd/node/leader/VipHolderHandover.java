@@ -73,8 +73,8 @@ public final class VipHolderHandover {
         && config.promotion().drawsAddress()
         && !vip.mayHoldVip()
         && System.nanoTime() - view.electedNanos() < wait.toNanos()
-        && raft.wasElectedAfterTimeout()
-        && members.listMembers().stream().anyMatch(this::isOtherMemberReportingVip);
+        && raft.wasElectedAfterElectionTimeout()
+        && members.listMembers().stream().anyMatch(this::isPeerThatClaimsToHoldVip);
   }
 
   /** Starts a handover to the VIP holder if that member is healthy, at most once per term. */
@@ -109,7 +109,7 @@ public final class VipHolderHandover {
     }
   }
 
-  private boolean isOtherMemberReportingVip(ClusterMemberView.MemberInfo member) {
+  private boolean isPeerThatClaimsToHoldVip(ClusterMemberView.MemberInfo member) {
     return member.holdsVip() && !member.name().equals(config.name());
   }
 }

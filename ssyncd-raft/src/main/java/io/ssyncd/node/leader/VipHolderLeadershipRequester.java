@@ -64,7 +64,7 @@ public final class VipHolderLeadershipRequester {
                     + " ms.")
             : null;
     if (enabled
-        && holdDown.hasVipStayedLongEnough(now)
+        && holdDown.hasHeldVipForHoldDownTime(now)
         && isAnotherMemberLeaderWithQuorum(status)) {
       transfers.requestLeadership(self, "this member holds the VIP", holdDownTime);
     }

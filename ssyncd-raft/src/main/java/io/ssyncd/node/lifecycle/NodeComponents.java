@@ -37,7 +37,7 @@ import io.ssyncd.node.feed.StandbySyncScheduler;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.ingest.TableLimits;
-import io.ssyncd.node.leader.ClusterContents;
+import io.ssyncd.node.leader.EmptyClusterCheck;
 import io.ssyncd.node.leader.HandoverPrecheck;
 import io.ssyncd.node.leader.LeaderLeaseRenewer;
 import io.ssyncd.node.leader.LeaderTermFactory;
@@ -48,20 +48,20 @@ import io.ssyncd.node.leader.QuorumLossRecovery;
 import io.ssyncd.node.leader.VipHolderHandover;
 import io.ssyncd.node.leader.VipHolderLeadershipRequester;
 import io.ssyncd.node.members.ClusterMemberView;
-import io.ssyncd.node.members.DigestChecker;
 import io.ssyncd.node.members.MemberDifferences;
+import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.SuccessorSelector;
 import io.ssyncd.node.members.UpgradeGate;
 import io.ssyncd.node.merge.SessionMerge;
-import io.ssyncd.node.readiness.ReadinessLog;
-import io.ssyncd.node.service.ClusterServices;
+import io.ssyncd.node.readiness.ReadinessChangeLogger;
+import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.status.LeaderChangeHistory;
 import io.ssyncd.node.status.MemberStatusPublisher;
 import io.ssyncd.node.status.NodeChangeNotifier;
 import io.ssyncd.node.status.NodeStatusAssembler;
 import io.ssyncd.node.status.ReadinessMonitor;
-import io.ssyncd.node.status.TrackPolicy;
-import io.ssyncd.node.status.TrackUpdater;
+import io.ssyncd.node.status.TrackFileUpdater;
+import io.ssyncd.node.status.TrackFileValuePolicy;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Feed;
@@ -99,15 +99,15 @@ public final class NodeComponents {
   final LocalVipMonitor vipMonitor;
   final UnrestorableRecordsCheck unrestorableRecords;
   final MemberStatusPublisher statusPublisher;
-  final TrackUpdater track;
+  final TrackFileUpdater track;
   public final ClusterMemberView members;
   final SuccessorSelector successors;
   final ReadinessMonitor readiness;
-  final ReadinessLog readinessLog = new ReadinessLog();
+  final ReadinessChangeLogger readinessLog = new ReadinessChangeLogger();
   public final HandoverPrecheck transferChecks;
   final UpgradeGate gate;
-  final ClusterServices services;
-  public final DigestChecker digests;
+  final ClusterServiceRegistry services;
+  public final ReplicaConsistencyChecker digests;
   public final SnapshotSaveRestore snapshots;
   public final LeadershipTransferCoordinator transfers;
   public final LeadershipControl leadershipControl;
@@ -149,7 +149,7 @@ public final class NodeComponents {
       NodeTuning tuning,
       ReplicatedLog raft,
       SessionTable table,
-      ClusterServices services,
+      ClusterServiceRegistry services,
       List<EndpointFactory> endpoints,
       VipWatch.HostNetworkState host,
       DataDirectory directory,
@@ -189,11 +189,12 @@ public final class NodeComponents {
     this.gate = new UpgradeGate(members, table, services.all().keySet());
     this.proposer = new Proposer(raft, table, gate, loop, tuning);
     this.leaderClockOffset = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);
-    TableView toWrite = new LocalTimeTableView(table, leaderClockOffset::leaderClockAheadMs);
+    TableView toWrite = new LocalTimeTableView(table, leaderClockOffset::leaderClockAheadOfLocalMs);
     raft.preferHeirs(successors.raftMemberPreferenceOrder());
     this.purgeCompactor = new PurgeLogCompactor(raft);
     this.purges = new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor);
-    this.digests = new DigestChecker(proposer, table, members, loop, tuning, config.digestEvery());
+    this.digests =
+        new ReplicaConsistencyChecker(proposer, table, members, loop, tuning, config.digestEvery());
     this.snapshots = new SnapshotSaveRestore(config, limits, table, proposer);
     this.transfers =
         new LeadershipTransferCoordinator(
@@ -245,7 +246,7 @@ public final class NodeComponents {
             feeds,
             writes::write,
             vipMonitor::vipWatch,
-            new ClusterContents(table, freshness, clears::canDistinguishNewFromReplayedCommands),
+            new EmptyClusterCheck(table, freshness, clears::canDistinguishNewFromReplayedClears),
             members);
     LeadershipTransferDelayer transferDelay =
         new LeadershipTransferDelayer(
@@ -269,7 +270,7 @@ public final class NodeComponents {
                 vipMonitor::vipWatch,
                 this::readinessToHoldVip,
                 maintenanceMode::isEnabled,
-                clears::canDistinguishNewFromReplayedCommands,
+                clears::canDistinguishNewFromReplayedClears,
                 new StandbyProxyMarker(config.dataDirectory(), threads.persistence()::execute)));
     this.transferChecks =
         new HandoverPrecheck(
@@ -282,7 +283,7 @@ public final class NodeComponents {
             config.promotion().drawsAddress());
     this.vipHolderHandover = new VipHolderHandover(config, raft, members, successors, transfers);
     this.track =
-        new TrackUpdater(
+        new TrackFileUpdater(
             config,
             maintenanceMode,
             raft,
@@ -325,21 +326,21 @@ public final class NodeComponents {
         new TableDiffs(
             raft, table, config.name(), mark -> proposer.propose(mark, tuning.commandTimeout()));
     this.leaders = new LeaderChangeHistory(tuning.memberStatusMaxAge());
-    this.histories = new Histories(raft, new LocalKeyAliases(feeds));
+    this.histories = new Histories(raft, new LocalProxyKeyAliases(feeds));
     this.standbySync =
         new StandbySyncScheduler(
             config,
             toWrite,
             feeds,
             loop,
-            clears::canDistinguishNewFromReplayedCommands,
+            clears::canDistinguishNewFromReplayedClears,
             vipMonitor::vipWatch);
     this.merge =
         new SessionMerge(
             config.name(),
             raft,
             table,
-            leaderClockOffset::leaderClockAheadMs,
+            leaderClockOffset::leaderClockAheadOfLocalMs,
             () -> gate.mayPropose(UpgradeGate.LABELS),
             vipMonitor,
             promotion::leaderFeedsOfCurrentTerm,
@@ -363,14 +364,14 @@ public final class NodeComponents {
                 vipFollower::warning,
                 recovery::warning,
                 transfers::warning,
-                transfers::missingSessionEventsWarning,
+                transfers::poundSendsNoEventsWarning,
                 followerTraffic::warning,
-                standbySync::warning,
+                standbySync::pausedOrIncompleteSyncWarning,
                 track::warning,
-                unrestorableRecords::warning,
-                snapshots::warning,
-                clears::warning,
-                directory::warning,
+                unrestorableRecords::unrestorableRecordsWarning,
+                snapshots::unfinishedRestoreWarning,
+                clears::clearFailureWarning,
+                directory::removedOrReplacedWarning,
                 this::haltWarning),
             () -> Stream.concat(Stream.of(merge), observers.statusParts().stream()));
     this.stallWatch = new NodeThreadWatchdog(this);
@@ -445,7 +446,7 @@ public final class NodeComponents {
   }
 
   private NodeStatus.AddressStatus vipStatus() {
-    TrackPolicy.TrackValue trackValue = track.currentTrackValue();
+    TrackFileValuePolicy.TrackFileValue trackValue = track.currentTrackValue();
     return new NodeStatus.AddressStatus(
         trackValue == null ? null : trackValue.value(),
         trackValue == null ? null : trackValue.why(),
@@ -463,21 +464,21 @@ public final class NodeComponents {
   private final class FeedLifecycleListener implements LocalFeedRegistry.Listener {
     @Override
     public void onOpened(LocalFeed feed) {
-      merge.onFeedOpened(feed);
+      merge.addForwarderIfSupported(feed);
       LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
       if (leading != null) {
         leading.add(feed);
-        promotion.startDueWritesAndUpdateState();
+        promotion.restoreRecordsAndAdvancePromotion();
       }
     }
 
     @Override
-    public void onClosing(LocalFeed feed) {
-      merge.onFeedClosing(feed);
+    public void beforeEndpointCloses(LocalFeed feed) {
+      merge.removeForwarderAndDropItsRecords(feed);
       LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
       if (leading != null) {
         leading.remove(feed.feed());
-        promotion.startDueWritesAndUpdateState();
+        promotion.restoreRecordsAndAdvancePromotion();
       }
     }
   }

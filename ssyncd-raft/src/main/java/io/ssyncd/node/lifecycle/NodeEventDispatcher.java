@@ -51,7 +51,8 @@ public final class NodeEventDispatcher {
    */
   public void initializeBeforeRaftLogStarts() {
     components.table.onApplied(
-        new ControlEntryListener(components.threads.node(), this::recheckPromotionAndStartedFarms));
+        new LeaderOrCommandEntryListener(
+            components.threads.node(), this::applyLeadershipAndFarmStartStopChanges));
     components.table.onApplied(components.clears);
     components.table.onApplied(components.purgeCompactor);
     components.table.onApplied(components.standbySync);
@@ -78,7 +79,7 @@ public final class NodeEventDispatcher {
   public void openEndpointsAndStartPeriodicTasks() {
     NodeLoop loop = components.threads.node();
     if (!components.config.witness()) {
-      loop.execute(components.feeds::openStartedAndCloseStoppedFeeds);
+      loop.execute(components.feeds::reconcileEndpointsWithReplicationState);
       components.clears.requestStartupReadBarrier();
       loop.scheduleRepeating(FEED_REOPEN_INTERVAL, components.feeds::retryFailedOpens);
     }
@@ -103,8 +104,8 @@ public final class NodeEventDispatcher {
    * node thread.
    */
   public void onRoleChanged(Role role, long term) {
-    components.promotion.abortWritesIfDeposed(role, term);
-    components.standbySync.stopUnlessFollower(role);
+    components.promotion.abortLeaderWritesIfRoleOrTermChanged(role, term);
+    components.standbySync.cancelStandbySyncUnlessFollower(role);
     components
         .threads
         .node()
@@ -118,8 +119,8 @@ public final class NodeEventDispatcher {
 
   public void onHalted(String reason) {
     haltWarning = WarningCatalogue.HALTED.createWarning(reason);
-    components.promotion.abortWritesIfDeposed(Role.INACTIVE, 0);
-    components.standbySync.stopUnlessFollower(Role.INACTIVE);
+    components.promotion.abortLeaderWritesIfRoleOrTermChanged(Role.INACTIVE, 0);
+    components.standbySync.cancelStandbySyncUnlessFollower(Role.INACTIVE);
     components
         .threads
         .node()
@@ -181,10 +182,10 @@ public final class NodeEventDispatcher {
    * has started or stopped the replication of a farm. Called after a leader's first log entry
    * (OPEN), an operator command or a snapshot is applied.
    */
-  private void recheckPromotionAndStartedFarms() {
+  private void applyLeadershipAndFarmStartStopChanges() {
     components.promotion.continueOrRestartPromotion();
     if (!components.config.witness()) {
-      components.feeds.openStartedAndCloseStoppedFeeds();
+      components.feeds.reconcileEndpointsWithReplicationState();
     }
   }
 
@@ -198,10 +199,10 @@ public final class NodeEventDispatcher {
     components.readiness.recompute();
     MemberReadiness readiness = components.readiness.localReadiness();
     if (components.config.witness()) {
-      components.transfers.handOverBecauseThisMemberMustNotLead(promotion.isLeader());
+      components.transfers.handOverAsWitnessOrInMaintenanceMode(promotion.isLeader());
     } else if (components.maintenanceMode.isEnabled()) {
       components.transfers.updateReadinessWithoutTransferringLeadership(readiness);
-      components.transfers.handOverBecauseThisMemberMustNotLead(promotion.isLeader());
+      components.transfers.handOverAsWitnessOrInMaintenanceMode(promotion.isLeader());
     } else {
       components.transfers.handOverToVipHolder(isLeadingWithoutVip(), readiness);
       components.transfers.handOverIfNotReady(promotion.isLeader(), readiness);
@@ -224,7 +225,7 @@ public final class NodeEventDispatcher {
       leading.resyncIfRecordCountFellBelowLimit(components.limits);
     }
     components.freshness.markUpToDateIfCaughtUpWithQuorum(now, components.table.appliedIndex());
-    components.merge.tick(components.feeds.activeFeeds());
+    components.merge.tick(components.feeds.feedsIncludingThoseThatFailedToOpen());
     components.standbySync.tick(now, promotion.stateSnapshot().state());
     components.changes.tick(now);
     updateLeaderChangeHistory(now);
@@ -263,7 +264,8 @@ public final class NodeEventDispatcher {
     components.leaderClockOffset.update(components.members.listMembers(), components.config.name());
     logMembershipChanges();
     boolean leads = components.promotion.isLeader();
-    components.followerTraffic.sampleTrafficAndUpdateWarning(leads, components.feeds.activeFeeds());
+    components.followerTraffic.sampleTrafficAndUpdateWarning(
+        leads, components.feeds.feedsIncludingThoseThatFailedToOpen());
     clearObsoleteWriteFailureWarnings(components.raft.status().leader());
     if (!leads) {
       copyBackendStatesFromLeader();
@@ -287,7 +289,7 @@ public final class NodeEventDispatcher {
   private void copyBackendStatesFromLeader() {
     SortedMap<String, Bytes> leaders =
         components.members.backendStatesByFarm(components.raft.status().leader());
-    for (LocalFeed local : components.feeds.activeFeeds()) {
+    for (LocalFeed local : components.feeds.feedsIncludingThoseThatFailedToOpen()) {
       Bytes backendStates = leaders.get(local.feed().name());
       if (backendStates != null) {
         local.invokeEndpoint(endpoint -> endpoint.learnMaintenance(backendStates));
@@ -307,7 +309,7 @@ public final class NodeEventDispatcher {
       if (statusMessage != null && known.member().name().equals(leader)) {
         Map<String, String> digests =
             components.config.name().equals(leader) ? Map.of() : statusMessage.configurations();
-        for (LocalFeed local : components.feeds.activeFeeds()) {
+        for (LocalFeed local : components.feeds.feedsIncludingThoseThatFailedToOpen()) {
           Optional<String> digest = Optional.ofNullable(digests.get(local.feed().name()));
           local.invokeEndpoint(endpoint -> endpoint.setLeaderProxyConfigDigest(digest));
         }
@@ -323,7 +325,7 @@ public final class NodeEventDispatcher {
     boolean left =
         leader != null && !leader.equals(lastLeader) && !leader.equals(components.config.name());
     lastLeader = leader == null ? lastLeader : leader;
-    for (LocalFeed local : components.feeds.activeFeeds()) {
+    for (LocalFeed local : components.feeds.feedsIncludingThoseThatFailedToOpen()) {
       if (left) {
         local.health().resetToIdleIfInState(SinkState.FAILED);
         local.health().resetToIdleIfInState(SinkState.PARTIAL);

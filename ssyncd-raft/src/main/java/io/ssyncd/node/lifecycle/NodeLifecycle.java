@@ -88,7 +88,7 @@ public final class NodeLifecycle {
    * Returns a future that completes with the reason when a fatal error halts this member; see
    * {@link SyncNode#halted}.
    */
-  public CompletableFuture<String> haltReason() {
+  public CompletableFuture<String> whenHalted() {
     return haltReason.copy();
   }
 

@@ -133,7 +133,7 @@ public final class NodeShutdown {
     components.proposer.close();
     components.writes.close();
     components.diffs.close();
-    closeFeeds();
+    stopReplicatingFarmsAndKernelTables();
     resetTrackFile();
     components.threads.close();
     components.vipMonitor.close();
@@ -145,7 +145,7 @@ public final class NodeShutdown {
     components.directory.close();
   }
 
-  private void closeFeeds() {
+  private void stopReplicatingFarmsAndKernelTables() {
     CompletableFuture<Void> closed = new CompletableFuture<>();
     components
         .threads

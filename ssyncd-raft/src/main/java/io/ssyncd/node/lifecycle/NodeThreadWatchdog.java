@@ -86,7 +86,7 @@ final class NodeThreadWatchdog {
           .execute(
               () -> {
                 writeQueued.set(false);
-                file.renew();
+                file.writeHeartbeat();
               });
     }
   }
@@ -117,7 +117,7 @@ final class NodeThreadWatchdog {
       components
           .successors
           .findBestSuccessorMatching(
-              this::wouldServeMoreClientsThanThisStalledLeader, components.raft.status())
+              this::hasFewerOutagesThanThisStalledLeader, components.raft.status())
           .ifPresent(this::transferLeadershipTo);
     }
   }
@@ -126,7 +126,7 @@ final class NodeThreadWatchdog {
    * Returns whether the given member could serve more clients than this leader. This leader is
    * treated as serving no clients, because its main thread is stuck.
    */
-  private boolean wouldServeMoreClientsThanThisStalledLeader(MemberReadiness member) {
+  private boolean hasFewerOutagesThanThisStalledLeader(MemberReadiness member) {
     Readiness stuck = Readiness.unavailable("the daemon's main loop is stalled");
     return MemberReadinessRanking.hasFewerOutages(
         member, components.readiness.localReadiness().with(MemberReadiness.DAEMON, stuck));

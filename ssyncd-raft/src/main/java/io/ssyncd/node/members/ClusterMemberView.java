@@ -196,7 +196,8 @@ public final class ClusterMemberView {
     Map<String, MemberReadiness> readiness = new TreeMap<>();
     for (MemberInfo known : all) {
       if (known.name().equals(self) || known.member().reachable()) {
-        MemberReadiness its = known.name().equals(self) ? own : readinessIncludingLag(known);
+        MemberReadiness its =
+            known.name().equals(self) ? own : readinessIncludingReplicationLag(known);
         // Avoid showing one network fault several times. Hide a member's report of lost
         // connectivity if the status already shows an unreachable member, or if this member reports
         // lost connectivity itself.
@@ -216,7 +217,7 @@ public final class ClusterMemberView {
   /**
    * Returns a member's readiness plus its replication lag, which the member cannot measure itself.
    */
-  private MemberReadiness readinessIncludingLag(MemberInfo member) {
+  private MemberReadiness readinessIncludingReplicationLag(MemberInfo member) {
     MemberReadiness its = member.readiness();
     MemberStatusMessage statusMessage = member.statusMessage();
     if (statusMessage == null || !its.reported() || member.member().witness()) {
@@ -238,7 +239,7 @@ public final class ClusterMemberView {
    * Returns whether another member reports itself as ready or catching up for the named farm or
    * record kind.
    */
-  public boolean isAnotherMemberReadyOrCatchingUpFor(String farmOrRecordKind) {
+  public boolean isFarmOrKindReadyOrCatchingUpOnAnyPeer(String farmOrRecordKind) {
     return listMembers().stream()
         .filter(known -> !known.name().equals(self))
         .map(known -> known.readiness().subjects().get(farmOrRecordKind))
@@ -253,7 +254,7 @@ public final class ClusterMemberView {
    *
    * @return a member that has the feature, or empty if this host is not expected to have it
    */
-  public Optional<String> findPeerWithFeatureThisHostShouldHave(String featureName) {
+  public Optional<String> findPeerWithFeatureIfLeaderOrAllPeersHaveIt(String featureName) {
     List<MemberInfo> others =
         listMembers().stream()
             .filter(known -> !known.name().equals(self))

@@ -52,7 +52,7 @@ final class DigestComparison {
     long index = chooseLogIndexToCompare(reports, minIndex);
     List<ReportedDigest> compared =
         reports.stream().filter(each -> hasDigestAtLogIndex(each, index)).toList();
-    String majorityDigest = mostCommonDigest(compared, each -> requireDigest(each).digest());
+    String majorityDigest = mostCommonDigest(compared, each -> nonNullStateDigestOf(each).digest());
     List<Member> members = new ArrayList<>();
     for (ReportedDigest each : reports) {
       MemberStatusMessage.StateDigest mark = each.stateDigest();
@@ -61,7 +61,7 @@ final class DigestComparison {
               ? Result.UNREACHABLE
               : !hasDigestAtLogIndex(each, index)
                   ? Result.BEHIND
-                  : requireDigest(each).digest().equals(majorityDigest)
+                  : nonNullStateDigestOf(each).digest().equals(majorityDigest)
                       ? Result.EQUAL
                       : Result.DIFFERS;
       members.add(
@@ -96,7 +96,7 @@ final class DigestComparison {
     return reported.reachable() && mark != null && mark.index() == index;
   }
 
-  private static MemberStatusMessage.StateDigest requireDigest(ReportedDigest reported) {
+  private static MemberStatusMessage.StateDigest nonNullStateDigestOf(ReportedDigest reported) {
     return java.util.Objects.requireNonNull(reported.stateDigest(), "compared");
   }
 
@@ -116,7 +116,7 @@ final class DigestComparison {
 
   private static List<ScopeDigests> compareDigestsPerScope(List<ReportedDigest> compared) {
     SortedSet<Scope> all = new TreeSet<>();
-    compared.forEach(each -> all.addAll(requireDigest(each).scopes().keySet()));
+    compared.forEach(each -> all.addAll(nonNullStateDigestOf(each).scopes().keySet()));
     List<ScopeDigests> scopes = new ArrayList<>();
     for (Scope scope : all) {
       List<ReportedDigest> membersWithDigest =
@@ -149,7 +149,7 @@ final class DigestComparison {
    */
   private static MarkedScopes.@Nullable Marked findDigestOfScope(
       ReportedDigest reported, Scope scope) {
-    MemberStatusMessage.StateDigest mark = requireDigest(reported);
+    MemberStatusMessage.StateDigest mark = nonNullStateDigestOf(reported);
     return mark.scopes().getOrDefault(scope, mark.listsAllScopes() ? EMPTY_SCOPE_DIGEST : null);
   }
 

@@ -109,25 +109,33 @@ public final class MemberStatusCodec {
       }
     }
     if (message.release() != null) {
-      putNamedField(to, RELEASE, message.release(), new byte[0]);
+      putFieldWithNameAndPayloadIfItFits(to, RELEASE, message.release(), new byte[0]);
     }
     message
         .maintenance()
-        .forEach((farm, payload) -> putNamedField(to, MAINTENANCE, farm, payload.toArray()));
+        .forEach(
+            (farm, payload) ->
+                putFieldWithNameAndPayloadIfItFits(to, MAINTENANCE, farm, payload.toArray()));
     if (message.stateDigest() != null) {
       putStateDigest(to, message.stateDigest());
     }
     message
         .configurations()
-        .forEach((farm, digest) -> putNamedField(to, CONFIGURATION, farm, truncateDigest(digest)));
-    message.parts().forEach(part -> putNamedField(to, PART, part, new byte[0]));
+        .forEach(
+            (farm, digest) ->
+                putFieldWithNameAndPayloadIfItFits(
+                    to, CONFIGURATION, farm, truncateDigest(digest)));
+    message
+        .parts()
+        .forEach(part -> putFieldWithNameAndPayloadIfItFits(to, PART, part, new byte[0]));
     byte[] bytes = new byte[to.position()];
     to.flip().get(bytes);
     return bytes;
   }
 
   /** Writes a field with a name and a payload, or nothing if it does not fit. */
-  private static void putNamedField(ByteBuffer to, int tag, String fieldName, byte[] payload) {
+  private static void putFieldWithNameAndPayloadIfItFits(
+      ByteBuffer to, int tag, String fieldName, byte[] payload) {
     byte[] name = fieldName.getBytes(StandardCharsets.UTF_8);
     int length = 1 + name.length + payload.length;
     if (name.length < 256 && to.remaining() >= 3 + length) {
@@ -244,7 +252,7 @@ public final class MemberStatusCodec {
             mark =
                 new MemberStatusMessage.StateDigest(
                     body.getLong(), formatDigestAsHex(body.getLong()), body.get() != 0, scopes);
-        case MARKED_SCOPE -> readScopeDigest(body, scopes);
+        case MARKED_SCOPE -> readDigestOfFarmTableOrMap(body, scopes);
         case SUPPORTED_FORMATS -> {
           while (body.hasRemaining()) {
             reads.add(body.get() & 0xff);
@@ -284,7 +292,7 @@ public final class MemberStatusCodec {
   }
 
   /** Reads the digest of one farm, table or map, and skips it if its record kind is unknown. */
-  private static void readScopeDigest(
+  private static void readDigestOfFarmTableOrMap(
       ByteBuffer body, SortedMap<Scope, MarkedScopes.Marked> scopes) {
     int code = body.get();
     var marked = new MarkedScopes.Marked(body.getLong(), formatDigestAsHex(body.getLong()));

@@ -3,10 +3,10 @@ package io.ssyncd.node.members;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.readiness.ReadinessLog;
+import io.ssyncd.node.readiness.ReadinessChangeLogger;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
-import io.ssyncd.node.warning.WarningSubjects;
+import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -99,7 +99,7 @@ record MemberWarnings(
             (subject, its) ->
                 to.add(
                     WarningCatalogue.NOT_READY.createWarning(
-                        ReadinessLog.describeProblem(member.name(), subject, its),
+                        ReadinessChangeLogger.describeProblem(member.name(), subject, its),
                         WarningField.MEMBER.withValue(member.name()),
                         WarningField.SUBJECT.withValue(subject),
                         WarningField.STATE.withValue(its.state().externalName()),
@@ -219,7 +219,7 @@ record MemberWarnings(
                             .reduce((a, b) -> a + " versus " + b)
                             .orElse("")
                         + ".",
-                    WarningField.SUBJECT.withValue(WarningSubjects.ofFeed(Feed.farm(farm)))));
+                    WarningField.SUBJECT.withValue(WarningSubjectNames.ofFeed(Feed.farm(farm)))));
           }
         });
     return all;

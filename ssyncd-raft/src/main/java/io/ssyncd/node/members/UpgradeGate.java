@@ -170,7 +170,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
         formatCode ->
             inGracePeriod && formatCode == LABELS
                     || !isLeader
-                    || !isFormatNeededForProposals(formatCode)
+                    || !doesLeaderWantToProposeFormat(formatCode)
                     || mayPropose(formatCode)
                 ? members.membersKnownNotToSupportLogFormat(formatCode)
                 : members.membersNotKnownToSupportLogFormat(formatCode);
@@ -182,7 +182,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
         .toList();
   }
 
-  private synchronized boolean isFormatNeededForProposals(int formatCode) {
+  private synchronized boolean doesLeaderWantToProposeFormat(int formatCode) {
     return formatCode == LABELS || cachedChecks.containsKey(formatCode);
   }
 }

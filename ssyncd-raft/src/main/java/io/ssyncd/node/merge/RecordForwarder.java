@@ -32,7 +32,7 @@ final class RecordForwarder {
   private static final Logger log = LoggerFactory.getLogger(RecordForwarder.class);
 
   private final String name;
-  private final FeedForwardingQueue queue;
+  private final RecordForwardingQueue queue;
   private final NodeLoop thread;
   private final BiFunction<String, byte[], CompletableFuture<byte[]>> requestSender;
   private final LongSupplier aheadMs;
@@ -62,7 +62,7 @@ final class RecordForwarder {
    */
   RecordForwarder(
       String name,
-      FeedForwardingQueue queue,
+      RecordForwardingQueue queue,
       NodeLoop thread,
       BiFunction<String, byte[], CompletableFuture<byte[]>> requestSender,
       LongSupplier aheadMs,
@@ -75,7 +75,7 @@ final class RecordForwarder {
     this.wake = wake;
   }
 
-  FeedForwardingQueue queue() {
+  RecordForwardingQueue queue() {
     return queue;
   }
 
@@ -121,7 +121,7 @@ final class RecordForwarder {
         }
         taken.add(record);
       } catch (IllegalArgumentException e) {
-        queue.recordsAwaitingAcknowledgement().removeUnlessReplaced(record);
+        queue.recordsAwaitingAcknowledgement().removeUnlessKeyHasDifferentRecord(record);
         log.error("{}: A session cannot be encoded and is not forwarded: {}", name, e.getMessage());
       }
     }
@@ -139,7 +139,7 @@ final class RecordForwarder {
     if (response != null && RecordForwardingCodec.isSuccessResponse(response)) {
       queue.onAcknowledged(records);
       retry.reset();
-      resumeSendingUnlessNewerRequestWasSent(respondedRequestNumber);
+      allowNextBatchUnlessNewerRequestWasSent(respondedRequestNumber);
       return;
     }
     queue.onForwardingFailed();
@@ -156,10 +156,10 @@ final class RecordForwarder {
     NodeLoop.Timer unused =
         thread.schedule(
             retry.nextDelay(),
-            () -> resumeSendingUnlessNewerRequestWasSent(respondedRequestNumber));
+            () -> allowNextBatchUnlessNewerRequestWasSent(respondedRequestNumber));
   }
 
-  private void resumeSendingUnlessNewerRequestWasSent(long finishedRequestNumber) {
+  private void allowNextBatchUnlessNewerRequestWasSent(long finishedRequestNumber) {
     if (finishedRequestNumber == requestNumber) {
       busy = false;
       wake.run();

@@ -107,10 +107,10 @@ public final class SessionMerge implements StatusPart, TableListener {
     this.threads = threads;
   }
 
-  public void onFeedOpened(LocalFeed local) {
+  public void addForwarderIfSupported(LocalFeed local) {
     if (local.source().canReportChangesOnFollower()) {
-      FeedForwardingQueue queue =
-          new FeedForwardingQueue(
+      RecordForwardingQueue queue =
+          new RecordForwardingQueue(
               local, table, readsLabels, this::onLocalRecordQueuedForForwarding);
       String name = local.feed().toString();
       forwarders.put(
@@ -126,7 +126,7 @@ public final class SessionMerge implements StatusPart, TableListener {
    * Discards the records that wait to be forwarded to the leader for one farm or record kind,
    * because its local replication is being closed. Called on the node thread.
    */
-  public void onFeedClosing(LocalFeed local) {
+  public void removeForwarderAndDropItsRecords(LocalFeed local) {
     forwarders.remove(local.feed());
   }
 
@@ -153,11 +153,11 @@ public final class SessionMerge implements StatusPart, TableListener {
 
   private void forwardPendingRecordsToLeader() {
     sendScheduled.set(false);
-    Duration vipGone = timeSinceVipLeft();
+    Duration vipGone = timeSinceThisHostHeldVip();
     String leader = raft.status().leader();
     boolean waiting = false;
     for (RecordForwarder forwarder : forwarders.values()) {
-      waiting |= forwarder.queue().queueRecordsAndCheckIfAnyAwaitVip(vipGone);
+      waiting |= forwarder.queue().queueEligibleRecordsAndCheckIfAnyRemain(vipGone);
       if (leader != null) {
         forwarder.sendNextBatchToLeader(leader);
       }
@@ -169,7 +169,7 @@ public final class SessionMerge implements StatusPart, TableListener {
     }
   }
 
-  private Duration timeSinceVipLeft() {
+  private Duration timeSinceThisHostHeldVip() {
     if (vipMonitor.vipWatch().mayHoldVip()) {
       return Duration.ZERO;
     }
@@ -250,14 +250,14 @@ public final class SessionMerge implements StatusPart, TableListener {
 
   /**
    * Returns a handler for other members' requests. It serves the requests that forward records to
-   * the leader, and passes all others to {@code fallbackHandler}.
+   * the leader, and passes all others to {@code handlerOfOtherRequests}.
    */
   public ReplicatedLog.Questions createMergeRequestHandler(
-      ReplicatedLog.Questions fallbackHandler) {
+      ReplicatedLog.Questions handlerOfOtherRequests) {
     return (from, payload) ->
         RecordForwardingCodec.isRequest(payload)
             ? handleMergeRequest(payload)
-            : fallbackHandler.answer(from, payload);
+            : handlerOfOtherRequests.answer(from, payload);
   }
 
   private CompletableFuture<byte[]> handleMergeRequest(byte[] request) {

@@ -133,7 +133,7 @@ public final class HandoverPolicy {
       futile.keySet().retainAll(problems.keySet());
     }
     if (!leads && now - roleNanos >= holdDownNanos) {
-      rememberProblemsCausedByBeingLeader();
+      rememberProblemsThatEasedAfterHandover();
     }
     futile.forEach(
         (subject, its) -> {
@@ -148,7 +148,7 @@ public final class HandoverPolicy {
         });
   }
 
-  private void rememberProblemsCausedByBeingLeader() {
+  private void rememberProblemsThatEasedAfterHandover() {
     atHandover.forEach(
         (subject, before) -> {
           ReadinessProblem now = problems.get(subject);
@@ -170,7 +170,7 @@ public final class HandoverPolicy {
    * Returns whether this leader's current problems justify a handover to the candidate. Unlike
    * {@link #shouldHandOverNowTo}, this method ignores how long the problems have lasted.
    */
-  public boolean wouldEventuallyHandOverTo(MemberReadiness candidate) {
+  public boolean wouldHandOverIfProblemsPersist(MemberReadiness candidate) {
     return isHandoverJustified(candidate, subject -> true);
   }
 
@@ -208,14 +208,15 @@ public final class HandoverPolicy {
   private boolean isHandoverJustified(MemberReadiness candidate, Predicate<String> problemFilter) {
     return MemberReadinessRanking.isBetter(candidate, own)
         && own.problems().keySet().stream()
-            .filter(subject -> doesProblemJustifyHandover(subject) && problemFilter.test(subject))
+            .filter(
+                subject -> isImpactSevereEnoughForHandover(subject) && problemFilter.test(subject))
             .anyMatch(
                 subject ->
                     MemberReadinessRanking.severity(candidate.get(subject))
                         < MemberReadinessRanking.severity(own.get(subject)));
   }
 
-  private boolean doesProblemJustifyHandover(String resource) {
+  private boolean isImpactSevereEnoughForHandover(String resource) {
     Readiness its = own.get(resource);
     if (!vipFollowsLeader) {
       return its.impact() == Impact.NOT_REPLICATED;
@@ -231,7 +232,7 @@ public final class HandoverPolicy {
   }
 
   /** Records that a handover starts, and returns the minimum pause before the next handover. */
-  public Duration recordHandoverAndGetNextDelay() {
+  public Duration recordHandoverAndGetPauseBeforeNext() {
     handoverNanos = nowNanos;
     atHandover.putAll(problems);
     return pause.nextDelay();

@@ -47,14 +47,15 @@ public final class MemberReadinessRanking {
           // still replicates new ones.
           .thenComparingInt(
               member ->
-                  resourcesWithMatchingReadiness(
+                  resourcesWhoseReadinessPassesFilter(
                           member, its -> its.impact() == Impact.NOT_REPLICATED)
                       .size())
           .thenComparingInt(
               member ->
-                  resourcesWithMatchingReadiness(member, its -> severity(its) == OUTAGE).size())
+                  resourcesWhoseReadinessPassesFilter(member, its -> severity(its) == OUTAGE)
+                      .size())
           .thenComparingInt(
-              member -> resourcesWithMatchingReadiness(member, Readiness::deliberate).size())
+              member -> resourcesWhoseReadinessPassesFilter(member, Readiness::deliberate).size())
           .thenComparingLong(MemberReadinessRanking::estimatedCatchUpMs)
           .reversed();
 
@@ -136,7 +137,7 @@ public final class MemberReadinessRanking {
 
   private static Set<String> resourcesWithSeverityAtLeast(MemberReadiness member, int minSeverity) {
     Set<String> subjects =
-        resourcesWithMatchingReadiness(
+        resourcesWhoseReadinessPassesFilter(
             member, its -> its.isProblem() && severity(its) >= Math.min(minSeverity, OUTAGE));
     if (minSeverity == TOTAL_OUTAGE) {
       subjects.retainAll(WHOLE_HOST);
@@ -144,7 +145,7 @@ public final class MemberReadinessRanking {
     return subjects;
   }
 
-  private static Set<String> resourcesWithMatchingReadiness(
+  private static Set<String> resourcesWhoseReadinessPassesFilter(
       MemberReadiness member, Predicate<Readiness> readinessFilter) {
     Set<String> subjects = new TreeSet<>(member.subjects().keySet());
     subjects.remove(MemberReadiness.CLUSTER);

@@ -41,7 +41,7 @@ final class FormerLeaderVipRetention {
     this.limit = deadline.plus(PREEMPTION_TIMEOUT);
   }
 
-  Duration maxHoldTime() {
+  Duration maxTimeToKeepVipAfterStepDown() {
     return limit;
   }
 

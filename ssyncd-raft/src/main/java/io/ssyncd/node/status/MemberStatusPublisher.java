@@ -8,12 +8,12 @@ import io.ssyncd.node.admin.PurgeLogCompactor;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.leader.PromotionState;
-import io.ssyncd.node.members.DigestChecker;
 import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.members.MemberStatusMessage;
+import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.UpgradeGate;
-import io.ssyncd.node.service.ClusterServices;
+import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.session.Bytes;
 import java.util.Arrays;
@@ -40,9 +40,9 @@ public final class MemberStatusPublisher {
   private final Supplier<PromotionState.PromotionSnapshot> promotion;
   private final LocalFeedRegistry feeds;
   private final LocalVipMonitor vipMonitor;
-  private final DigestChecker digests;
+  private final ReplicaConsistencyChecker digests;
   private final UpgradeGate gate;
-  private final ClusterServices services;
+  private final ClusterServiceRegistry services;
   private final BooleanSupplier uncommitted;
   private final PurgeLogCompactor purged;
   private final ReadinessMonitor monitor;
@@ -55,9 +55,9 @@ public final class MemberStatusPublisher {
       Supplier<PromotionState.PromotionSnapshot> promotion,
       LocalFeedRegistry feeds,
       LocalVipMonitor vipMonitor,
-      DigestChecker digests,
+      ReplicaConsistencyChecker digests,
       UpgradeGate gate,
-      ClusterServices services,
+      ClusterServiceRegistry services,
       BooleanSupplier uncommitted,
       PurgeLogCompactor purged,
       ReadinessMonitor monitor) {
@@ -89,7 +89,7 @@ public final class MemberStatusPublisher {
             digests.ownDigest(),
             gate.supportedFormats(),
             backendStatesByFarm(),
-            services.statusMessages(),
+            services.statusMessagesByServiceCode(),
             readiness,
             presentOptionalHostFeatures(),
             RELEASE));
@@ -138,7 +138,7 @@ public final class MemberStatusPublisher {
   }
 
   private Set<String> presentOptionalHostFeatures() {
-    return feeds.activeFeeds().stream()
+    return feeds.feedsIncludingThoseThatFailedToOpen().stream()
         .flatMap(local -> local.optionalHostFeatures().entrySet().stream())
         .filter(Map.Entry::getValue)
         .map(Map.Entry::getKey)
@@ -147,7 +147,7 @@ public final class MemberStatusPublisher {
 
   private SortedMap<String, String> configurationDigests() {
     SortedMap<String, String> configurations = new TreeMap<>();
-    for (LocalFeed local : feeds.activeFeeds()) {
+    for (LocalFeed local : feeds.feedsIncludingThoseThatFailedToOpen()) {
       if (local.feed().kind().isProxy()) {
         local
             .queryEndpoint(Endpoint::configurationDigest, Optional.<String>empty())
@@ -159,7 +159,7 @@ public final class MemberStatusPublisher {
 
   private SortedMap<String, Bytes> backendStatesByFarm() {
     SortedMap<String, Bytes> maintenance = new TreeMap<>();
-    for (LocalFeed local : feeds.activeFeeds()) {
+    for (LocalFeed local : feeds.feedsIncludingThoseThatFailedToOpen()) {
       if (local.source().isIngesting()) {
         local
             .queryEndpoint(Endpoint::maintenance, Optional.<Bytes>empty())

@@ -13,18 +13,18 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.SinkState;
-import io.ssyncd.node.ingest.FeedCounters;
 import io.ssyncd.node.ingest.FeedIntake;
+import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.ingest.TableLimits;
 import io.ssyncd.node.leader.Promotion;
 import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.members.ClusterMemberView;
-import io.ssyncd.node.members.DigestChecker;
+import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.UpgradeGate;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
-import io.ssyncd.node.warning.WarningSubjects;
+import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.table.SessionTable;
@@ -50,7 +50,7 @@ public final class NodeStatusAssembler {
   private final ClusterMemberView members;
   private final ReadinessMonitor readiness;
   private final UpgradeGate gate;
-  private final DigestChecker digests;
+  private final ReplicaConsistencyChecker digests;
   private final TableLimits limits;
   private final Supplier<NodeStatus.AddressStatus> vipStatus;
   private final LocalVipMonitor vipMonitor;
@@ -73,7 +73,7 @@ public final class NodeStatusAssembler {
       ClusterMemberView members,
       ReadinessMonitor readiness,
       UpgradeGate gate,
-      DigestChecker digests,
+      ReplicaConsistencyChecker digests,
       TableLimits limits,
       Supplier<NodeStatus.AddressStatus> vipStatus,
       LocalVipMonitor vipMonitor,
@@ -135,7 +135,7 @@ public final class NodeStatusAssembler {
   private List<NodeStatus.FeedStatus> buildFeedStatuses() {
     List<NodeStatus.FeedStatus> all = new ArrayList<>();
     SortedSet<Feed> stopped = new TreeSet<>(feeds.configuredFeeds());
-    for (LocalFeed local : feeds.activeFeeds()) {
+    for (LocalFeed local : feeds.feedsIncludingThoseThatFailedToOpen()) {
       all.add(local.status());
       stopped.remove(local.feed());
     }
@@ -152,8 +152,8 @@ public final class NodeStatusAssembler {
 
   private List<NodeStatus.QueueStatus> queues() {
     List<NodeStatus.QueueStatus> all = new ArrayList<>();
-    for (LocalFeed local : feeds.activeFeeds()) {
-      FeedCounters counters = local.counters();
+    for (LocalFeed local : feeds.feedsIncludingThoseThatFailedToOpen()) {
+      IngestQueueCounters counters = local.counters();
       all.add(
           new NodeStatus.QueueStatus(
               "intake " + local.feed(),
@@ -162,7 +162,7 @@ public final class NodeStatusAssembler {
               counters.queueOverflowCount()));
       all.addAll(local.queryEndpoint(Endpoint::queues, List.of()));
     }
-    for (Kind kind : recordKindsToShow()) {
+    for (Kind kind : recordKindsToListInStatus()) {
       all.add(
           new NodeStatus.QueueStatus(
               "table " + kind.word(),
@@ -178,9 +178,11 @@ public final class NodeStatusAssembler {
    * Returns the record kinds to list in the status. Pound sessions and xt_recent entries are always
    * listed. Other kinds are listed if they are enabled on this host or have records.
    */
-  private List<Kind> recordKindsToShow() {
+  private List<Kind> recordKindsToListInStatus() {
     Set<Kind> live =
-        feeds.activeFeeds().stream().map(local -> local.feed().kind()).collect(Collectors.toSet());
+        feeds.feedsIncludingThoseThatFailedToOpen().stream()
+            .map(local -> local.feed().kind())
+            .collect(Collectors.toSet());
     return Arrays.stream(Kind.values())
         .filter(kind -> kind.isReadByAll() || live.contains(kind) || table.count(kind) > 0)
         .toList();
@@ -207,11 +209,11 @@ public final class NodeStatusAssembler {
     raft.warnings().forEach(each -> warnings.add(new Warning(each.code(), each.text())));
     addWarningIfPromotionDeadlinePassed(promotionSnapshot, warnings);
     warnings.addAll(members.warnings(memberStatuses));
-    Warning differ = DigestChecker.digestMismatchWarning(digestComparison);
+    Warning differ = ReplicaConsistencyChecker.digestMismatchWarning(digestComparison);
     if (differ != null) {
       warnings.add(differ);
     }
-    for (Kind kind : recordKindsToShow()) {
+    for (Kind kind : recordKindsToListInStatus()) {
       if (limits.isFull(kind)) {
         warnings.add(
             WarningCatalogue.TABLE_FULL.createWarning(
@@ -224,20 +226,20 @@ public final class NodeStatusAssembler {
                     + " new records were not replicated."));
       }
     }
-    for (LocalFeed local : feeds.activeFeeds()) {
-      String subject = WarningSubjects.ofFeed(local.feed());
+    for (LocalFeed local : feeds.feedsIncludingThoseThatFailedToOpen()) {
+      String subject = WarningSubjectNames.ofFeed(local.feed());
       local
           .warnings()
           .forEach(each -> warnings.add(WarningField.SUBJECT.addToWarningIfAbsent(each, subject)));
     }
     vipMonitor.warnings().forEach(warnings::add);
-    Stream.concat(Stream.of(feeds::warning), warningSources.stream())
+    Stream.concat(Stream.of(feeds::tooManyFarmsAndRecordKindsWarning), warningSources.stream())
         .map(Supplier::get)
         .filter(java.util.Objects::nonNull)
         .forEach(warnings::add);
     statusParts.get().forEach(part -> warnings.addAll(part.warnings()));
     return warnings.stream()
-        .map(each -> WarningSubjects.addDefaultMemberAndSubject(each, config.name()))
+        .map(each -> WarningSubjectNames.addDefaultMemberAndSubject(each, config.name()))
         .toList();
   }
 

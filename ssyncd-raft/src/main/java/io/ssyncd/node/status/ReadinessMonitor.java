@@ -13,9 +13,9 @@ import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.ingest.TableLimits;
 import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.members.ClusterMemberView;
-import io.ssyncd.node.service.ClusterServices;
+import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.VipWatch;
-import io.ssyncd.node.warning.WarningSubjects;
+import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -62,7 +62,7 @@ public final class ReadinessMonitor {
       TableLimits limits,
       LocalFeedRegistry feeds,
       UnrestorableRecordsCheck unrestorableRecords,
-      ClusterServices services,
+      ClusterServiceRegistry services,
       ClusterMemberView members,
       Supplier<PromotionState.PromotionSnapshot> promotion,
       Supplier<VipWatch> vip,
@@ -114,10 +114,10 @@ public final class ReadinessMonitor {
     boolean leads = inputs.promotion().get().leads();
     Map<String, Readiness> subjects = new TreeMap<>();
     if (!config.witness()) {
-      addFeedReadiness(subjects, leads, now);
+      addReadinessOfFarmsAndKernelTables(subjects, leads, now);
       inputs
           .unrestorableRecords()
-          .readiness(inputs.members()::isAnotherMemberReadyOrCatchingUpFor)
+          .readinessByFarmOrRecordKind(inputs.members()::isFarmOrKindReadyOrCatchingUpOnAnyPeer)
           .forEach(subjects::putIfAbsent);
       subjects.putAll(inputs.services().readiness());
       addResourceIfNotReady(subjects, MemberReadiness.VIP, inputs.vipReadiness().get());
@@ -132,9 +132,9 @@ public final class ReadinessMonitor {
     addResourceIfNotReady(
         subjects,
         MemberReadiness.CLUSTER,
-        connectivityReadiness()
+        readinessOfClusterConnectivity()
             .worseOf(leads ? readinessToReplicateNewSessions() : Readiness.READY)
-            .worseOf(checkSessionForwardingBacklog(now)));
+            .worseOf(readinessOfSessionForwarding(now)));
     result = new ComputedReadiness(own, MemberReadiness.of(subjects), now);
   }
 
@@ -145,11 +145,11 @@ public final class ReadinessMonitor {
     }
   }
 
-  private void addFeedReadiness(
+  private void addReadinessOfFarmsAndKernelTables(
       Map<String, Readiness> readinessByResource, boolean isLeader, long nowNanos) {
     Map<Scope, Integer> counts = inputs.table().counts();
     List<Feed> configured = inputs.feeds().configuredFeeds();
-    for (LocalFeed local : inputs.feeds().activeFeeds()) {
+    for (LocalFeed local : inputs.feeds().feedsIncludingThoseThatFailedToOpen()) {
       Feed feed = local.feed();
       FeedReadiness.RoleAndSettings setup =
           new FeedReadiness.RoleAndSettings(
@@ -171,16 +171,16 @@ public final class ReadinessMonitor {
                   local.sink().countRecordsDestinedForThisSink(counts),
                   nowNanos);
       readinessByResource.put(
-          WarningSubjects.ofFeed(feed), own.worseOf(checkForMissingHostFeatures(local)));
+          WarningSubjectNames.ofFeed(feed), own.worseOf(readinessOfOptionalHostFeatures(local)));
     }
   }
 
-  private Readiness checkForMissingHostFeatures(LocalFeed local) {
+  private Readiness readinessOfOptionalHostFeatures(LocalFeed local) {
     for (Map.Entry<String, Boolean> part : new TreeMap<>(local.optionalHostFeatures()).entrySet()) {
       Optional<String> other =
           part.getValue()
               ? Optional.empty()
-              : inputs.members().findPeerWithFeatureThisHostShouldHave(part.getKey());
+              : inputs.members().findPeerWithFeatureIfLeaderOrAllPeersHaveIt(part.getKey());
       if (other.isPresent()) {
         return Readiness.unavailable(
             part.getKey() + " exists on " + other.get() + " but is missing on this member");
@@ -194,7 +194,7 @@ public final class ReadinessMonitor {
    * quorum. Even one unreachable voter matters, because this member may need that vote to be
    * elected when the leader fails.
    */
-  private Readiness connectivityReadiness() {
+  private Readiness readinessOfClusterConnectivity() {
     List<String> unreachable =
         inputs.raft().members().stream()
             .filter(member -> member.voter() && !member.reachable())
@@ -213,7 +213,7 @@ public final class ReadinessMonitor {
    * Returns "catching up" while sessions that were created on a standby have not reached the
    * leader's proxy or kernel.
    */
-  private Readiness checkSessionForwardingBacklog(long nowNanos) {
+  private Readiness readinessOfSessionForwarding(long nowNanos) {
     // A leader that runs ssyncd 1.0.0 never accepts sessions from standbys. With such a leader,
     // sessions that wait to be forwarded do not count as a readiness problem.
     boolean leaderMerges =
@@ -223,7 +223,7 @@ public final class ReadinessMonitor {
             .filter(leader -> leader.readiness().reported())
             .isPresent();
     long records = 0;
-    for (LocalFeed local : inputs.feeds().activeFeeds()) {
+    for (LocalFeed local : inputs.feeds().feedsIncludingThoseThatFailedToOpen()) {
       records += local.standbyForwardingSwitch().countDelayedForwardedRecords(nowNanos);
     }
     return records == 0 || !leaderMerges

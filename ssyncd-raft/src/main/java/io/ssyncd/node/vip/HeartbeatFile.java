@@ -50,7 +50,7 @@ public final class HeartbeatFile {
    * Writes a new heartbeat to the file. If the write fails, deletes the file, because keepalived's
    * check script would mistake the old heartbeat for a hung daemon.
    */
-  public void renew() {
+  public void writeHeartbeat() {
     if (closed) {
       return;
     }

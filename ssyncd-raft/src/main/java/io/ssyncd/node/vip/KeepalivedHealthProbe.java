@@ -45,19 +45,19 @@ final class KeepalivedHealthProbe {
   }
 
   /** Returns why this host cannot take the VIP according to the last poll, or null. */
-  @Nullable String vipUnavailableReason() {
+  @Nullable String lastReasonHostCannotGetVip() {
     return obstacle;
   }
 
   void poll() {
     try {
-      obstacle = findVipUnavailableReason();
+      obstacle = findReasonHostCannotGetVip();
     } catch (IOException e) {
       obstacle = "the state of the network interfaces cannot be read: " + e.getMessage();
     }
   }
 
-  private @Nullable String findVipUnavailableReason() throws IOException {
+  private @Nullable String findReasonHostCannotGetVip() throws IOException {
     OptionalLong unread = host.unreadVrrpBytes();
     boolean running = unread.isPresent();
     detectHangFromVrrpReceiveQueue(unread.orElse(0));

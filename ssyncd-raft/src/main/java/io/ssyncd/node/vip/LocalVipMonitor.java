@@ -85,7 +85,7 @@ public final class LocalVipMonitor implements AutoCloseable {
    * @param trackValue the value in keepalived's track file
    */
   public Readiness readiness(int trackValue) {
-    String obstacle = keepalivedProbe == null ? null : keepalivedProbe.vipUnavailableReason();
+    String obstacle = keepalivedProbe == null ? null : keepalivedProbe.lastReasonHostCannotGetVip();
     String reason = refusal.findReasonHostCannotGetVip(trackValue, obstacle, System.nanoTime());
     refusalReason = reason;
     return reason == null ? Readiness.READY : Readiness.unavailable(reason);
@@ -110,7 +110,7 @@ public final class LocalVipMonitor implements AutoCloseable {
    */
   public void poll() {
     if (fifo != null) {
-      fifo.closeIfReplaced();
+      fifo.closeIfFifoWasRemovedOrReplaced();
     }
     if (vip.refreshLocationAndCheckIfChanged()) {
       onVipMoved.run();

@@ -79,10 +79,10 @@ final class NotifyFifo implements AutoCloseable {
    * Closes the FIFO if it was removed or replaced, so that the reader reopens it. Call
    * periodically.
    */
-  void closeIfReplaced() {
+  void closeIfFifoWasRemovedOrReplaced() {
     FileChannel stale = null;
     synchronized (this) {
-      if (openChannel != null && !Objects.equals(openKey, fileKey())) {
+      if (openChannel != null && !Objects.equals(openKey, readDeviceAndInode())) {
         stale = openChannel;
         openChannel = null;
       }
@@ -124,7 +124,7 @@ final class NotifyFifo implements AutoCloseable {
   private FileChannel open() throws IOException {
     // Read the FIFO's device and inode before opening it. If keepalived replaces the FIFO between
     // these two steps, closeIfReplaced then sees a different inode and has the FIFO reopened.
-    Object key = fileKey();
+    Object key = readDeviceAndInode();
     if (key == null) {
       throw new NoSuchFileException(file.toString());
     }
@@ -161,7 +161,7 @@ final class NotifyFifo implements AutoCloseable {
   }
 
   /** Returns the FIFO's identity (device and inode), or null if it does not exist. */
-  private @Nullable Object fileKey() {
+  private @Nullable Object readDeviceAndInode() {
     try {
       return Files.readAttributes(file, BasicFileAttributes.class).fileKey();
     } catch (IOException e) {

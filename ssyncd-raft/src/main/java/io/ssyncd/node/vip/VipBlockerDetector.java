@@ -71,10 +71,10 @@ final class VipBlockerDetector {
       int trackValue, @Nullable String healthProbeProblem, long nowNanos) {
     String stopped = states.areAllInstancesInStates(VrrpState.STOP) ? NOT_RUNNING : null;
     String known = healthProbeProblem != null ? healthProbeProblem : stopped;
-    boolean blocked = host.hasBeenTrueLongEnough(known != null, nowNanos);
+    boolean blocked = host.updateAndCheckIfTrueForMinDuration(known != null, nowNanos);
     boolean unexplained = known == null && trackValue > TrackFile.FORCE_FAULT;
     faulted =
-        fault.hasBeenTrueLongEnough(
+        fault.updateAndCheckIfTrueForMinDuration(
             unexplained && states.areAllInstancesInStates(VrrpState.FAULT, VrrpState.STOP),
             nowNanos);
     if (!usesPriority || !states.allInstancesHavePriorityOne()) {
@@ -84,7 +84,7 @@ final class VipBlockerDetector {
     }
     boolean isLowest =
         lowestSeenNanos != null && nowNanos - lowestSeenNanos < LOW_PRIORITY_RETENTION.toNanos();
-    boolean outranked = lowest.hasBeenTrueLongEnough(isLowest, nowNanos);
+    boolean outranked = lowest.updateAndCheckIfTrueForMinDuration(isLowest, nowNanos);
     if (blocked) {
       return known;
     }
@@ -109,7 +109,7 @@ final class VipBlockerDetector {
       this.minDuration = minDuration;
     }
 
-    boolean hasBeenTrueLongEnough(boolean conditionIsTrue, long nowNanos) {
+    boolean updateAndCheckIfTrueForMinDuration(boolean conditionIsTrue, long nowNanos) {
       long since = sinceNanos == null ? nowNanos : sinceNanos;
       sinceNanos = conditionIsTrue ? since : null;
       return conditionIsTrue && nowNanos - since >= minDuration.toNanos();

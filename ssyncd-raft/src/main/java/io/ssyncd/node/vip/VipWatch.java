@@ -25,11 +25,11 @@ public final class VipWatch {
   private final List<InetAddress> addresses;
   private final HostNetworkState host;
   private final @Nullable VrrpStateTracker states;
-  private volatile Location location;
+  private volatile VipPresence location;
   private volatile @Nullable Warning warning;
 
   /** The location of the VIP, kept in a single value so that readers never see a partial update. */
-  private enum Location {
+  private enum VipPresence {
     UNKNOWN,
     HERE,
     ELSEWHERE
@@ -68,7 +68,7 @@ public final class VipWatch {
     this.addresses = addresses;
     this.host = host;
     this.states = states;
-    this.location = addresses.isEmpty() ? Location.UNKNOWN : Location.ELSEWHERE;
+    this.location = addresses.isEmpty() ? VipPresence.UNKNOWN : VipPresence.ELSEWHERE;
   }
 
   /**
@@ -84,17 +84,17 @@ public final class VipWatch {
    * keepalived has not reported yet.
    */
   public boolean isVipLocationKnown() {
-    return location != Location.UNKNOWN;
+    return location != VipPresence.UNKNOWN;
   }
 
   /** Returns true unless the VIP is known to be absent from this host. */
   public boolean mayHoldVip() {
-    return location != Location.ELSEWHERE;
+    return location != VipPresence.ELSEWHERE;
   }
 
   /** Returns whether this host is known to hold a VIP. */
   public boolean holdsVip() {
-    return location == Location.HERE;
+    return location == VipPresence.HERE;
   }
 
   /**
@@ -124,14 +124,14 @@ public final class VipWatch {
    * @return whether the location changed
    */
   boolean refreshLocationAndCheckIfChanged() {
-    Location before = location;
+    VipPresence before = location;
     if (!addresses.isEmpty()) {
       updateLocationFromInterfaces();
     } else if (states != null) {
       updateLocationFromVrrpState(states.isMasterOfAnyInstance());
     }
     if (before != location) {
-      log.info("This host {} the VIP.", location == Location.HERE ? "holds" : "does not hold");
+      log.info("This host {} the VIP.", location == VipPresence.HERE ? "holds" : "does not hold");
     }
     return before != location;
   }
@@ -142,7 +142,7 @@ public final class VipWatch {
       for (InetAddress address : addresses) {
         now |= host.hasAddress(address);
       }
-      location = now ? Location.HERE : Location.ELSEWHERE;
+      location = now ? VipPresence.HERE : VipPresence.ELSEWHERE;
       warning = null;
     } catch (SocketException e) {
       // Keep the last known VIP location. If a read error counted as losing the VIP, this member
@@ -157,7 +157,8 @@ public final class VipWatch {
   }
 
   private void updateLocationFromVrrpState(@Nullable Boolean master) {
-    location = master == null ? Location.UNKNOWN : master ? Location.HERE : Location.ELSEWHERE;
+    location =
+        master == null ? VipPresence.UNKNOWN : master ? VipPresence.HERE : VipPresence.ELSEWHERE;
     warning =
         master != null
             ? null

@@ -91,7 +91,7 @@ public final class WarningGroups {
     return all.stream()
         .filter(
             cause ->
-                haveSameField(WarningField.MEMBER, cause, effect)
+                haveSameValueInField(WarningField.MEMBER, cause, effect)
                     && isCauseOf(cause, entry, effect))
         .min(Comparator.comparing(cause -> !preventsWrites(cause)))
         .orElse(null);
@@ -105,7 +105,7 @@ public final class WarningGroups {
    * @param effectType the catalogue entry of {@code effect}
    */
   private static boolean isCauseOf(Warning cause, WarningCatalogue effectType, Warning effect) {
-    boolean sameSubject = haveSameField(WarningField.SUBJECT, cause, effect);
+    boolean sameSubject = haveSameValueInField(WarningField.SUBJECT, cause, effect);
     return switch (effectType) {
       case SINK_FAILED, SINK_PARTIAL, NOT_KEPT_CURRENT -> sameSubject && preventsWrites(cause);
       case PROMOTION_LATE -> WarningCatalogue.SINK_FAILED.matches(cause);
@@ -133,7 +133,7 @@ public final class WarningGroups {
    * Returns whether both warnings have the same value in the given field. Returns false if either
    * warning lacks the field, as all warnings from ssyncd 1.0.0 do.
    */
-  private static boolean haveSameField(WarningField field, Warning one, Warning other) {
+  private static boolean haveSameValueInField(WarningField field, Warning one, Warning other) {
     String value = field.valueIn(one);
     return value != null && value.equals(field.valueIn(other));
   }

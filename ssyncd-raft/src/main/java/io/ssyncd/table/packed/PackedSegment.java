@@ -40,13 +40,13 @@ final class PackedSegment {
    */
   static byte[] allocate(long copyOnWriteGeneration, int recordCapacity, int totalRecordBytes) {
     byte[] segment =
-        new byte[addSpareCapacity(SLOTS_AT + recordCapacity * SLOT_BYTES + totalRecordBytes)];
+        new byte[sizeWithSpareCapacity(SLOTS_AT + recordCapacity * SLOT_BYTES + totalRecordBytes)];
     LONG.set(segment, 0, copyOnWriteGeneration);
     return segment;
   }
 
   /** Adds one sixth to the needed size, so that not every insert reallocates the segment. */
-  private static int addSpareCapacity(int neededBytes) {
+  private static int sizeWithSpareCapacity(int neededBytes) {
     return neededBytes + neededBytes / 6;
   }
 
@@ -178,7 +178,7 @@ final class PackedSegment {
     if (needed <= segment.length && needed >= segment.length / 2) {
       return segment;
     }
-    byte[] sized = new byte[addSpareCapacity(needed)];
+    byte[] sized = new byte[sizeWithSpareCapacity(needed)];
     System.arraycopy(segment, 0, sized, 0, SLOTS_AT + recordCount(segment) * SLOT_BYTES);
     int used = usedBytes(segment);
     System.arraycopy(segment, segment.length - used, sized, sized.length - used, used);

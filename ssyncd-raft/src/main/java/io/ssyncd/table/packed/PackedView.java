@@ -37,7 +37,7 @@ public final class PackedView {
     Objects.checkIndex(index, size);
     int[] starts = segmentStartIndexes;
     if (starts == null) {
-      starts = computeStartIndexes();
+      starts = firstRecordIndexOfEachSegment();
       segmentStartIndexes = starts;
     }
     int low = 0;
@@ -53,7 +53,7 @@ public final class PackedView {
     return new Cursor(low, index - starts[low]);
   }
 
-  private int[] computeStartIndexes() {
+  private int[] firstRecordIndexOfEachSegment() {
     int[] starts = new int[segments.length];
     for (int i = 1; i < starts.length; i++) {
       starts[i] = starts[i - 1] + PackedSegment.recordCount(segments[i - 1]);

@@ -13,8 +13,8 @@ import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.ServerThread;
 import io.ssyncd.log.atomix.codec.LastEntry;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
-import io.ssyncd.log.atomix.guard.ConfigurationTracker;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
+import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
 import io.ssyncd.log.atomix.roster.LostLogGuard;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -148,7 +148,7 @@ class AckLedgerTest {
 
   /** A follower that receives a snapshot restarts its log after the snapshot's index. */
   @Test
-  void restartsWithLogThatBeginsAfterSnapshotIndex() throws Exception {
+  void restartSucceedsIfLogBeginsRightAfterSnapshot() throws Exception {
     try (StandaloneRaftServer server = open()) {
       assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 10)), 10);
       Snapshot snapshot =
@@ -168,7 +168,7 @@ class AckLedgerTest {
    * leave an empty log.
    */
   @Test
-  void startsFromSnapshotAfterPowerLossDuringLogReset() throws Exception {
+  void startsFromSnapshotIfPowerLossLeftLogEmpty() throws Exception {
     try (StandaloneRaftServer server = open()) {
       assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 10)), 10);
       writeEmptySnapshot(server, 5_000);
@@ -184,7 +184,7 @@ class AckLedgerTest {
       ElectionEligibility eligibility =
           new ElectionEligibility(
               server.context,
-              new ConfigurationTracker(server.config, server.context),
+              new RaftConfigurationTracker(server.config, server.context),
               new LostLogGuard(server.config),
               () -> false,
               new CommitIndexNotifier(server.context, server.context.getProtocol()::append),

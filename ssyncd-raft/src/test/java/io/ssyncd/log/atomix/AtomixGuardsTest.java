@@ -25,7 +25,7 @@ import io.ssyncd.log.RecordingListener;
 import io.ssyncd.log.RecordingMachine;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.codec.WireFormat;
-import io.ssyncd.log.atomix.guard.LivenessWatchdog;
+import io.ssyncd.log.atomix.guard.RaftStallWatchdog;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.net.TransportIdentity;
 import io.ssyncd.log.atomix.storage.LogFiles;
@@ -381,7 +381,7 @@ class AtomixGuardsTest {
   }
 
   /**
-   * Without {@link LivenessWatchdog}, members that all have unapplied entries would wait for a
+   * Without {@link RaftStallWatchdog}, members that all have unapplied entries would wait for a
    * leader forever.
    */
   @Tag("long")

@@ -109,7 +109,7 @@ class AtomixMembersTest extends MembersContract {
 
   /** A process that knows the cluster name but was never added as a member is rejected. */
   @Test
-  void knowingClusterNameDoesNotMakeOutsiderAVoter() throws Exception {
+  void rejectsNonMemberEvenIfItKnowsClusterName() throws Exception {
     try (LogCluster cluster =
         new LogCluster(clusterDirectory, 3, this::create, this::kill).startAll()) {
       LogConfig outsiderConfig = cluster.newMemberConfig("mallory", "m1", "m2", "m3");

@@ -137,7 +137,7 @@ class DamagedFilesTest {
   }
 
   @Test
-  void memberWithDamagedFileEitherReportsItOrLosesNoEntries() throws Exception {
+  void damagedFileNeverCausesSilentLossOfEntries() throws Exception {
     long seed = RandomRecords.seedOfThisRun();
     Random random = new Random(seed);
     List<Damage> damages =
@@ -285,7 +285,7 @@ class DamagedFilesTest {
   }
 
   @Test
-  void startsAfterRepairSuggestedInErrorMessage() throws Exception {
+  void startsAfterDamagedMetaFileIsRenamedAsErrorSuggests() throws Exception {
     Path dataDirectory = copy(0);
     Path meta = dataDirectory.resolve("ssyncd.meta");
     Files.write(meta, new byte[16]);

@@ -21,7 +21,7 @@ final class FaultyNetwork implements PartitionFilter {
   }
 
   @Override
-  public long delayMillis(String from, String to) {
+  public long simulatedMessageDelayMillis(String from, String to) {
     int most = slow.getOrDefault(from + ">" + to, 0);
     return most == 0 ? 0 : ThreadLocalRandom.current().nextLong(most + 1L);
   }

@@ -215,9 +215,11 @@ class FollowerStallTest {
       CompletableFuture<String> response = new CompletableFuture<>();
       AtomicReference<CompletableFuture<String>> before = new AtomicReference<>();
       AtomicReference<CompletableFuture<String>> after = new AtomicReference<>();
-      runOnRaftThread(server, () -> before.set(staleFilter.dropIfStale(b, response)));
+      runOnRaftThread(
+          server, () -> before.set(staleFilter.dropIfReplicationStateWasReset(b, response)));
       runOnRaftThread(server, () -> member.resetState(server.context.getLog()));
-      runOnRaftThread(server, () -> after.set(staleFilter.dropIfStale(b, response)));
+      runOnRaftThread(
+          server, () -> after.set(staleFilter.dropIfReplicationStateWasReset(b, response)));
       response.complete("late for one, in time for the other");
       after.get().get(10, TimeUnit.SECONDS);
       runOnRaftThread(server, () -> assertThat(before.get()).isNotDone());

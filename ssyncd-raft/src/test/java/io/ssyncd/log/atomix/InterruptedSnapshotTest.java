@@ -202,7 +202,7 @@ class InterruptedSnapshotTest {
    * been purged.
    */
   @Test
-  void nextSnapshotDeletesQuarantinedDamagedSnapshot() throws Exception {
+  void takingSnapshotDeletesOldSnapshotMarkedAsDamaged() throws Exception {
     Path where = directory.resolve("aside");
     AtomixLog log = new AtomixLog(configFor(where), AtomixLogTest.SMALL);
     try {

@@ -31,7 +31,7 @@ final class LossyNetwork implements PartitionFilter {
   }
 
   @Override
-  public long delayMillis(String from, String to) {
+  public long simulatedMessageDelayMillis(String from, String to) {
     return link(from, to).delayMillis();
   }
 

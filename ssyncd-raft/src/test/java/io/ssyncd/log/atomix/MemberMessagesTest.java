@@ -7,7 +7,7 @@ import io.atomix.protocols.raft.cluster.RaftMember;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.log.atomix.codec.LastEntry;
 import io.ssyncd.log.atomix.peers.Probe;
-import io.ssyncd.log.atomix.roster.ClusterInfo;
+import io.ssyncd.log.atomix.roster.ClusterStateResponse;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.server.MemberChangeResult;
@@ -116,11 +116,11 @@ class MemberMessagesTest {
   @Test
   void clusterInfoMatchesGoldenBytes() {
     assertWireFormat(
-        new ClusterInfo(
+        new ClusterStateResponse(
             true,
             9,
             new LastEntry(8, 1234),
-            new ClusterInfo.RaftConfiguration(
+            new ClusterStateResponse.RaftConfiguration(
                 77,
                 8,
                 1_700_000_000_000L,
@@ -142,8 +142,8 @@ class MemberMessagesTest {
             + "01"
             + "0000000000000046"
             + MEMBERS_BYTES,
-        ClusterInfo::encode,
-        ClusterInfo::decode);
+        ClusterStateResponse::encode,
+        ClusterStateResponse::decode);
   }
 
   @Test

@@ -73,7 +73,8 @@ class MemberShutdownTest {
             transport,
             null,
             ledgers,
-            new LogEndTracker(ledgers.acks().acknowledgedTerm(), files.verifyAndRecover(ledgers)),
+            new LogEndTracker(
+                ledgers.acks().acknowledgedTerm(), files.verifyFilesAndRecoverLastIndex(ledgers)),
             new RecordingMachine(),
             new RecordingListener());
     member.start();

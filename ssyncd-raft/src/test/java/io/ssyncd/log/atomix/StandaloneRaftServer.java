@@ -32,21 +32,21 @@ import io.ssyncd.log.atomix.base.AppliedIndex;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
-import io.ssyncd.log.atomix.base.LogCounters;
+import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.base.ServerThread;
 import io.ssyncd.log.atomix.disk.SegmentPreallocator;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
-import io.ssyncd.log.atomix.guard.ConfigurationTracker;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
-import io.ssyncd.log.atomix.guard.GuardedProtocol;
+import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
+import io.ssyncd.log.atomix.guard.SafetyEnforcingRaftProtocol;
 import io.ssyncd.log.atomix.roster.LostLogGuard;
 import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineService;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.AckRecordingDisk;
-import io.ssyncd.log.atomix.storage.GuardedLogWriter;
+import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
@@ -103,19 +103,28 @@ public final class StandaloneRaftServer implements AutoCloseable {
   private final SnapshotTaker taker;
   private final StateMachineServiceType type;
 
-  /** Creates a server without {@link GuardedProtocol}, so that requests reach Atomix unfiltered. */
+  /**
+   * Creates a server without {@link SafetyEnforcingRaftProtocol}, so that requests reach Atomix
+   * unfiltered.
+   */
   public StandaloneRaftServer(Path directory, Duration election)
       throws LogRefusedException, TimeoutException {
     this(directory, election, disk(directory), false);
   }
 
-  /** Creates a server without {@link GuardedProtocol} that syncs through the given test disk. */
+  /**
+   * Creates a server without {@link SafetyEnforcingRaftProtocol} that syncs through the given test
+   * disk.
+   */
   StandaloneRaftServer(Path directory, Duration election, LogSyncer.FsyncTarget disk)
       throws LogRefusedException, TimeoutException {
     this(directory, election, disk, false);
   }
 
-  /** Creates a server whose requests pass through {@link GuardedProtocol}, as in production. */
+  /**
+   * Creates a server whose requests pass through {@link SafetyEnforcingRaftProtocol}, as in
+   * production.
+   */
   public static StandaloneRaftServer openGuarded(Path directory, Duration election)
       throws LogRefusedException, TimeoutException {
     return new StandaloneRaftServer(directory, election, disk(directory), true);
@@ -146,14 +155,16 @@ public final class StandaloneRaftServer implements AutoCloseable {
     FatalErrorHandler halt = new FatalErrorHandler(why -> {});
     LogFiles files = new LogFiles(config);
     LogEndTracker end =
-        new LogEndTracker(ledgers.acks().acknowledgedTerm(), files.verifyAndRecover(ledgers));
+        new LogEndTracker(
+            ledgers.acks().acknowledgedTerm(), files.verifyFilesAndRecoverLastIndex(ledgers));
     AckRecordingDisk ledger = new AckRecordingDisk(disk, end, ledgers.acks());
-    LogCounters counters = new LogCounters();
+    RaftLogEventCounters counters = new RaftLogEventCounters();
     syncer = new LogSyncer(ledger, Runnable::run, halt, counters);
     Membership membership = new Membership(config);
     LastContactTracker lastContact = new LastContactTracker(contactClock::get);
-    GuardedProtocol guards =
-        new GuardedProtocol(protocol(), new LocalRaftRequestHandlers(), lastContact, syncer);
+    SafetyEnforcingRaftProtocol guards =
+        new SafetyEnforcingRaftProtocol(
+            protocol(), new LocalRaftRequestHandlers(), lastContact, syncer);
     storage = files.buildStorage(AtomixLogTest.SMALL.segmentBytes());
     type =
         new StateMachineServiceType(
@@ -169,7 +180,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
             ThreadModel.SHARED_THREAD_POOL.factory(
                 "bare-%d", 1, LoggerFactory.getLogger(StandaloneRaftServer.class)),
             ledgers.votes(),
-            new GuardedLogWriter.LogWriteComponents(
+            new DurabilityTrackingLogWriter.LogWriteComponents(
                 new SegmentPreallocator(directory, LogFiles.PREFIX, LogFiles.MAX_ENTRY_BYTES),
                 end,
                 ledger,
@@ -180,10 +191,10 @@ public final class StandaloneRaftServer implements AutoCloseable {
     guards.setElectionEligibility(
         new ElectionEligibility(
             context,
-            new ConfigurationTracker(config, context),
+            new RaftConfigurationTracker(config, context),
             new LostLogGuard(config),
             () -> false,
-            new CommitIndexNotifier(context, guards::sendAppendBypassingAtomix),
+            new CommitIndexNotifier(context, guards::sendAppendWithoutLogSync),
             lastContact));
     taker = new SnapshotTaker(context, type.stateMachineAdapter(), files, Long.MAX_VALUE, halt);
     new ServerThread(context)

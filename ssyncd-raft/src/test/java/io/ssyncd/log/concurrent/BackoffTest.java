@@ -35,14 +35,14 @@ class BackoffTest {
   }
 
   @Test
-  void delayGrowsFromZeroIfFixedIncrementIsConfigured() {
+  void zeroInitialDelayGrowsIfIncrementIsConfigured() {
     Backoff fromZero = new Backoff(Duration.ZERO, ofMillis(1_000), ofMillis(100));
 
     assertThat(nextMillis(fromZero, 5)).containsExactly(0L, 100L, 300L, 700L, 1_000L);
   }
 
   @Test
-  void onlyTheInitialDelayMayExceedTheMaximum() {
+  void maximumDelayCapsEveryDelayExceptTheFirst() {
     assertThat(nextMillis(new Backoff(ofMillis(900), ofMillis(500)), 2))
         .containsExactly(900L, 500L);
   }

@@ -23,7 +23,7 @@ class ThreadsTest {
   }
 
   @Test
-  void newDaemonDoesNotStartTheThread() {
+  void createsNamedDaemonThreadWithoutStartingIt() {
     Thread thread = Threads.newDaemon("reader", NO_OP);
 
     assertDaemonNamed(thread, "reader");
@@ -45,7 +45,7 @@ class ThreadsTest {
   }
 
   @Test
-  void daemonFactoryGivesEveryThreadTheSameName() {
+  void daemonThreadFactoryGivesAllThreadsTheSameName() {
     ThreadFactory factory = Threads.daemonFactory("worker");
 
     assertDaemonNamed(factory.newThread(NO_OP), "worker");
@@ -53,7 +53,7 @@ class ThreadsTest {
   }
 
   @Test
-  void eachNumberedFactoryCountsFromOne() {
+  void eachThreadFactoryNumbersItsThreadsFromOne() {
     ThreadFactory net = Threads.numberedDaemonFactory("net");
 
     assertDaemonNamed(net.newThread(NO_OP), "net-1");

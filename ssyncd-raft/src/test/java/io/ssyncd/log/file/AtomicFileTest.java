@@ -61,7 +61,7 @@ class AtomicFileTest {
   }
 
   @Test
-  void replaceWithModeSetsTheModeEvenOnAnInterruptedThread() throws IOException {
+  void replacesFileAndSetsPermissionsEvenIfThreadIsInterrupted() throws IOException {
     Thread.currentThread().interrupt();
     try {
       AtomicFile.replaceWithMode(file, temporary, NEW, "rwx------");
@@ -73,7 +73,7 @@ class AtomicFileTest {
   }
 
   @Test
-  void replaceWithModeFailsIfTemporaryFileIsASymlink() throws IOException {
+  void replacingWithPermissionsFailsIfTemporaryFileIsASymlink() throws IOException {
     Files.createSymbolicLink(temporary, file);
     assertThatThrownBy(() -> AtomicFile.replaceWithMode(file, temporary, NEW, "rw-------"))
         .isInstanceOf(FileAlreadyExistsException.class);

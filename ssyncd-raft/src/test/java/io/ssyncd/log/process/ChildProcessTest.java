@@ -45,7 +45,7 @@ class ChildProcessTest {
   }
 
   @Test
-  void removesSystemdEnvironmentVariablesOnlyIfDescendantsAreTracked() throws Exception {
+  void childLosesSystemdVariablesOnlyIfDescendantTrackingIsEnabled() throws Exception {
     ProcessLauncher launcher =
         shell("echo $WATCHDOG_USEC").withEnvironmentVariable("WATCHDOG_USEC", "1");
     try (ChildProcess untracked = launcher.start();
@@ -59,10 +59,10 @@ class ChildProcessTest {
   void killsTheProgramWhenTheTimeoutExpires() throws Exception {
     try (ChildProcess child = shell("exec cat").start()) {
       assertThat(child.awaitExit(Duration.ZERO)).isFalse();
-      assertThat(child.hasTimedOut()).isFalse();
+      assertThat(child.hasKillTimeoutExpired()).isFalse();
       child.killAfter(Duration.ofMillis(1));
       assertThat(child.process().waitFor()).isEqualTo(KILLED);
-      assertThat(child.hasTimedOut()).isTrue();
+      assertThat(child.hasKillTimeoutExpired()).isTrue();
     }
   }
 
@@ -78,13 +78,13 @@ class ChildProcessTest {
   }
 
   @Test
-  void closeDoesNotKillProcessAfterLeaveRunningWasCalled() throws Exception {
+  void processSurvivesCloseAndTimeoutIfAutomaticKillIsDisabled() throws Exception {
     ChildProcess child = shell("exec cat").trackDescendants().start();
     child.disableAutomaticKill();
     child.killAfter(Duration.ZERO);
     child.close();
     child.process().getOutputStream().close();
     assertThat(child.process().waitFor()).isZero();
-    assertThat(child.hasTimedOut()).isFalse();
+    assertThat(child.hasKillTimeoutExpired()).isFalse();
   }
 }

@@ -52,7 +52,7 @@ class CredentialsTest {
   }
 
   @Test
-  void errorNamesMissingFile() throws IOException {
+  void loadErrorIncludesPathOfMissingFile() throws IOException {
     TlsFiles files = files();
     Files.delete(files.key());
     assertLoadFails(files, LB1, Part.KEY, files.key() + ": the file does not exist");
@@ -108,7 +108,7 @@ class CredentialsTest {
   }
 
   @Test
-  void theCertificateOfAnotherMemberOrClusterIsRefused() {
+  void loadRejectsCertificateOfAnotherMemberOrCluster() {
     TlsFiles files = files();
     assertLoadFails(
         files,
@@ -208,7 +208,7 @@ class CredentialsTest {
   }
 
   @Test
-  void theFingerprintChangesWithAnyFile() throws IOException {
+  void tlsFilesFingerprintChangesWhenFileIsEditedOrDeleted() throws IOException {
     TlsFiles files = files();
     String before = files.fingerprint();
     assertThat(files.fingerprint()).isEqualTo(before);

@@ -26,7 +26,7 @@ class CancellableTaskTest {
   }
 
   @Test
-  void cancellingTimedOutTaskReportsItAsCancelled() {
+  void explicitCancellationOverridesEarlierTimeout() {
     task.cancelAsTimedOut("too long");
     task.cancel();
     assertThat(task.isCancelled()).isTrue();

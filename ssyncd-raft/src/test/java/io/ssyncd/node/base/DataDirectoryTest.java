@@ -18,7 +18,7 @@ class DataDirectoryTest {
     Path made = directory.resolve("a/b");
     try (DataDirectory first = DataDirectory.open(made, "prod", "lb1", false)) {
       assertThat(first.readLastUpToDateTimeMs()).isEmpty();
-      first.saveUpToDatePosition(System.currentTimeMillis(), 7);
+      first.saveLastUpToDateTimeAndLogIndex(System.currentTimeMillis(), 7);
       assertThat(first.readLastUpToDateTimeMs()).isPresent();
       assertThat(first.readLastUpToDateLogIndex()).isEqualTo(7);
       assertThatExceptionOfType(LogRefusedException.class)
@@ -50,15 +50,20 @@ class DataDirectoryTest {
   void warnsWhenTheDirectoryIsRemovedWhileOpen() throws Exception {
     Path made = directory.resolve("data");
     try (DataDirectory opened = DataDirectory.open(made, "prod", "lb1", false)) {
-      opened.saveUpToDatePosition(1, 7);
-      assertThat(opened.warning()).isNull();
+      opened.saveLastUpToDateTimeAndLogIndex(1, 7);
+      assertThat(opened.removedOrReplacedWarning()).isNull();
       Files.move(made, directory.resolve("away"));
-      opened.saveUpToDatePosition(1, 7);
-      assertThat(opened.warning()).extracting("code").isEqualTo("data-directory-gone");
+      opened.saveLastUpToDateTimeAndLogIndex(1, 7);
+      assertThat(opened.removedOrReplacedWarning())
+          .extracting("code")
+          .isEqualTo("data-directory-gone");
       Files.createDirectory(made);
       Files.writeString(made.resolve("lock"), "another's");
-      opened.saveUpToDatePosition(1, 7);
-      assertThat(opened.warning()).extracting("text").asString().contains(made.toString());
+      opened.saveLastUpToDateTimeAndLogIndex(1, 7);
+      assertThat(opened.removedOrReplacedWarning())
+          .extracting("text")
+          .asString()
+          .contains(made.toString());
     }
   }
 

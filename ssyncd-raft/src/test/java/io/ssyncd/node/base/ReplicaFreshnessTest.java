@@ -34,7 +34,7 @@ class ReplicaFreshnessTest {
   }
 
   @Test
-  void replicaAgeAndIndexSurviveARestart() throws Exception {
+  void replicaAgeAndLastUpToDateLogIndexSurviveRestart() throws Exception {
     try (DataDirectory data = DataDirectory.open(directory, "prod", "a", false)) {
       ReplicaFreshness first = new ReplicaFreshness(data);
       assertThat(first.millisSinceLastUpToDate()).isGreaterThan(Duration.ofDays(365).toMillis());

@@ -43,7 +43,7 @@ class LeaderClockOffsetTest {
   }
 
   private void recordOffset() {
-    reportedOffsetsMs.add(clock.leaderClockAheadMs());
+    reportedOffsetsMs.add(clock.leaderClockAheadOfLocalMs());
   }
 
   private static ClusterMemberView.MemberInfo member(
@@ -93,9 +93,9 @@ class LeaderClockOffsetTest {
   @Test
   void tracksClockOffsetOfCurrentlyReplicatingLeader() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
-    assertThat(clock.leaderClockAheadMs()).isEqualTo(30_000);
+    assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(30_000);
     observeIngestingLeader("b", Duration.ofSeconds(-2));
-    assertThat(clock.leaderClockAheadMs()).isEqualTo(-2_000);
+    assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(-2_000);
     assertThat(reportedOffsetsMs).containsExactly(30_000L, -2_000L);
   }
 
@@ -103,13 +103,13 @@ class LeaderClockOffsetTest {
   void ignoresClockOfNewLeaderStillRestoringSessions() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     clock.update(List.of(member("b", Role.LEADER, NodeState.WRITING, Duration.ofSeconds(7))), "me");
-    assertThat(clock.leaderClockAheadMs()).isEqualTo(30_000);
+    assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(30_000);
   }
 
   @Test
   void offsetWithinTheMeasurementErrorCountsAsZero() {
     observeIngestingLeader("a", LeaderClockOffset.MIN_CORRECTION);
-    assertThat(clock.leaderClockAheadMs()).isZero();
+    assertThat(clock.leaderClockAheadOfLocalMs()).isZero();
     assertThat(reportedOffsetsMs).isEmpty();
   }
 
@@ -123,15 +123,15 @@ class LeaderClockOffsetTest {
   }
 
   @Test
-  void localClockJumpAdjustsOffsetEvenWithoutLeader() {
+  void localClockStepAdjustsLeaderClockOffsetWhileNoLeaderExists() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     advanceClocks(Duration.ofHours(1));
     // The former leader returns as a follower, with its clock corrected.
     observeNoLeader("a", Duration.ZERO);
-    assertThat(clock.leaderClockAheadMs()).isEqualTo(30_000);
+    assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(30_000);
     wallMs += 10_000;
     observeNoLeader("a", Duration.ofSeconds(-10));
-    assertThat(clock.leaderClockAheadMs()).as("ours was set 10 s forward").isEqualTo(20_000);
+    assertThat(clock.leaderClockAheadOfLocalMs()).as("ours was set 10 s forward").isEqualTo(20_000);
   }
 
   @Test
@@ -139,9 +139,9 @@ class LeaderClockOffsetTest {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     clock.switchToLocalClock();
     observeNoLeader("a", Duration.ofSeconds(30));
-    assertThat(clock.leaderClockAheadMs()).isZero();
+    assertThat(clock.leaderClockAheadOfLocalMs()).isZero();
     observeIngestingLeader("b", Duration.ofSeconds(3));
-    assertThat(clock.leaderClockAheadMs()).isEqualTo(3_000);
+    assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(3_000);
   }
 
   /**
@@ -153,11 +153,11 @@ class LeaderClockOffsetTest {
     observeIngestingLeader("a", Duration.ZERO);
     advanceClocks(Duration.ofSeconds(1));
     observeIngestingLeader("a", Duration.ofHours(1));
-    assertThat(clock.leaderClockAheadMs()).isZero();
+    assertThat(clock.leaderClockAheadOfLocalMs()).isZero();
     observeIngestingLeader("a", Duration.ofHours(1));
-    assertThat(clock.leaderClockAheadMs()).isZero();
+    assertThat(clock.leaderClockAheadOfLocalMs()).isZero();
     observeIngestingLeader("b", Duration.ofSeconds(3));
-    assertThat(clock.leaderClockAheadMs()).as("of the next one").isEqualTo(3_000);
+    assertThat(clock.leaderClockAheadOfLocalMs()).as("of the next one").isEqualTo(3_000);
   }
 
   /**
@@ -180,11 +180,11 @@ class LeaderClockOffsetTest {
   }
 
   @Test
-  void localClockStepAdjustsTheOffset() {
+  void localClockStepAdjustsLeaderClockOffset() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     wallMs += 10_000;
     observeIngestingLeader("a", Duration.ofSeconds(20));
-    assertThat(clock.leaderClockAheadMs()).isEqualTo(20_000);
+    assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(20_000);
   }
 
   /**

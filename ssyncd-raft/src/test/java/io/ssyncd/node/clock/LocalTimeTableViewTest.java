@@ -33,7 +33,7 @@ class LocalTimeTableViewTest {
   }
 
   @Test
-  void convertsTimeOfLastDeletionToLocalClock() {
+  void convertsTimeOfLastClearOrPurgeToLocalClock() {
     Scope table = Scope.table("t");
     assertThat(watermark(table, 0, HOUR_MS)).hasValue(NOW_MS);
     assertThat(watermark(table, HOUR_MS, HOUR_MS)).hasValue(NOW_MS + HOUR_MS);

@@ -8,7 +8,7 @@ import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.base.CancellableTask;
 import io.ssyncd.node.base.NodeLoop;
-import io.ssyncd.node.ingest.FeedCounters;
+import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
 import java.util.List;
@@ -20,7 +20,12 @@ class FollowerTrafficDetectorTest {
   private final ScriptedEndpoint pound = new ScriptedEndpoint(F1);
   private final LocalFeed feed =
       new LocalFeed(
-          F1, pound, null, new NodeLoop("timer"), TestCluster.AWAIT_TIMEOUT, new FeedCounters());
+          F1,
+          pound,
+          null,
+          new NodeLoop("timer"),
+          TestCluster.AWAIT_TIMEOUT,
+          new IngestQueueCounters());
   private final FollowerTrafficDetector traffic = new FollowerTrafficDetector(Duration.ZERO);
 
   private void simulateWindow(boolean busy) {
@@ -57,7 +62,8 @@ class FollowerTrafficDetectorTest {
     pound.gate = new CountDownLatch(1);
     WriteOrder order =
         new WriteOrder(new SessionTable(), Set.of(), false, false, WriteOrder.Fence.NONE);
-    CancellableTask<?> write = feed.writer().write(order, FeedWriter.WriteTrigger.OPERATOR);
+    CancellableTask<?> write =
+        feed.writer().queueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.OPERATOR);
     for (int i = 0; i < 20; i++) {
       simulateWindow(true);
       assertThat(traffic.warning()).isNull();

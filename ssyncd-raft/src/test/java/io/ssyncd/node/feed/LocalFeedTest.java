@@ -20,7 +20,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.base.CancellableTask;
 import io.ssyncd.node.base.NodeLoop;
-import io.ssyncd.node.ingest.FeedCounters;
+import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
@@ -51,7 +51,12 @@ class LocalFeedTest {
   private final ScriptedEndpoint pound = new ScriptedEndpoint(F1);
   private final LocalFeed feed =
       new LocalFeed(
-          F1, pound, null, new NodeLoop("timer"), TestCluster.AWAIT_TIMEOUT, new FeedCounters());
+          F1,
+          pound,
+          null,
+          new NodeLoop("timer"),
+          TestCluster.AWAIT_TIMEOUT,
+          new IngestQueueCounters());
   private final SessionTable table = new SessionTable();
   private long now = System.nanoTime();
   private long sequence;
@@ -84,7 +89,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void warningAboutRejectedSessionsClearsOnceTheyAreReplaced() {
+  void partialWriteWarningClearsWhenRejectedSessionIsUpdated() {
     applyBatch(new Mutation.Delete(session("old", 1).key()));
     assertThat(warnings()).containsExactly("sink-partial");
     // The client of the rejected session returns and is assigned an enabled backend.
@@ -133,7 +138,8 @@ class LocalFeedTest {
 
   private CancellableTask<List<ScopeReport>> write(
       LocalFeed to, WriteOrder.Fence fence, FeedWriter.WriteTrigger purpose) {
-    return to.writer().write(new WriteOrder(table, Set.of(), false, false, fence), purpose);
+    return to.writer()
+        .queueWriteToProxyOrKernel(new WriteOrder(table, Set.of(), false, false, fence), purpose);
   }
 
   private CancellableTask<List<ScopeReport>> write(FeedWriter.WriteTrigger purpose) {
@@ -170,7 +176,12 @@ class LocalFeedTest {
   void everyKindOfWriteToPoundFailsOnTimeout(FeedWriter.WriteTrigger purpose) {
     LocalFeed shortTimeoutFeed =
         new LocalFeed(
-            F1, pound, null, new NodeLoop("timer"), Duration.ofMillis(20), new FeedCounters());
+            F1,
+            pound,
+            null,
+            new NodeLoop("timer"),
+            Duration.ofMillis(20),
+            new IngestQueueCounters());
     pound.gate = new CountDownLatch(1);
     assertThat(write(shortTimeoutFeed, WriteOrder.Fence.NONE, purpose).result())
         .failsWithin(AWAIT_TIMEOUT)
@@ -200,7 +211,7 @@ class LocalFeedTest {
    * in between must still update the sink state.
    */
   @Test
-  void writeCommandSucceedsAfterFailoverWriteWasAborted() {
+  void operatorsWriteToPoundSucceedsAfterPromotionAbortedItsWrite() {
     assertThat(write(feed, () -> false, FeedWriter.WriteTrigger.PROMOTION).result())
         .failsWithin(AWAIT_TIMEOUT);
     assertThat(state()).isEqualTo("IDLE");
@@ -243,6 +254,6 @@ class LocalFeedTest {
     ScriptedEndpoint endpoint = new ScriptedEndpoint(feed);
     endpoint.emptiedFailure = new IllegalStateException("a bug");
     return new LocalFeed(
-        feed, endpoint, null, new NodeLoop("timer"), AWAIT_TIMEOUT, new FeedCounters());
+        feed, endpoint, null, new NodeLoop("timer"), AWAIT_TIMEOUT, new IngestQueueCounters());
   }
 }

@@ -19,7 +19,7 @@ class SinkBacklogTest {
   }
 
   private void write(long records, long nanos) {
-    backlog.onWriteSucceeded(backlog.onWriteStarted(0), records, nanos);
+    backlog.onWriteSucceeded(backlog.markWriteStartedAndCaptureCounters(0), records, nanos);
     backlog.onWriteEnded();
   }
 
@@ -31,8 +31,8 @@ class SinkBacklogTest {
   }
 
   @Test
-  void backlogDuringAWriteCountsRemainingAndNewRecords() {
-    SinkBacklog.CountersAtWriteStart unused = backlog.onWriteStarted(0);
+  void backlogIncludesUnwrittenRecordsAndThoseChangedDuringWrite() {
+    SinkBacklog.CountersAtWriteStart unused = backlog.markWriteStartedAndCaptureCounters(0);
     backlog.addChangedRecordCount(5);
 
     assertThat(backlog.readiness(TOTAL, OptionalLong.of(100), 0).backlog()).isEqualTo(105);
@@ -40,7 +40,7 @@ class SinkBacklogTest {
 
   @Test
   void memberIsNotReadyIfProxyLosesSessionsDuringWrite() {
-    SinkBacklog.CountersAtWriteStart write = backlog.onWriteStarted(0);
+    SinkBacklog.CountersAtWriteStart write = backlog.markWriteStartedAndCaptureCounters(0);
     backlog.markAllRecordsUnwritten();
     backlog.onWriteSucceeded(write, 0, 0);
     backlog.onWriteEnded();
@@ -96,7 +96,7 @@ class SinkBacklogTest {
    * correct the estimate.
    */
   @Test
-  void smallWritesCorrectOverestimatedWriteTime() {
+  void estimatedWriteTimeDropsAfterSeveralSmallFastWrites() {
     write(5_000, 10 * SECOND);
     assertThat(backlog.estimateWriteTime(1_000)).isEqualTo(Duration.ofSeconds(2));
 
@@ -108,7 +108,7 @@ class SinkBacklogTest {
 
   @Test
   void writeTimeEstimateExcludesReadBackVerification() {
-    SinkBacklog.CountersAtWriteStart write = backlog.onWriteStarted(0);
+    SinkBacklog.CountersAtWriteStart write = backlog.markWriteStartedAndCaptureCounters(0);
     Readiness unused = backlog.readiness(TOTAL, OptionalLong.of(0), 2 * SECOND);
     backlog.onWriteSucceeded(write, 5_000, 10 * SECOND);
 

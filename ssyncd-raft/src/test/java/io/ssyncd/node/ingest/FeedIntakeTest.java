@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 
 class FeedIntakeTest {
   private final SessionTable table = new SessionTable();
-  private final FeedCounters counters = new FeedCounters();
+  private final IngestQueueCounters counters = new IngestQueueCounters();
   private final TableLimits limits =
       new TableLimits(new NodeConfig.Limits(1_000_000, 1_000_000), table);
   private int wakeUps;
@@ -46,10 +46,10 @@ class FeedIntakeTest {
     assertThat(intake.offer(put("k3", 2))).isTrue();
     assertThat(counters.queueOverflowCount()).isEqualTo(1);
     assertThat(counters.queueDepth()).isEqualTo(8);
-    assertThat(intake.getAndClearResyncDue()).isFalse();
+    assertThat(intake.checkAndClearRecoveredFromOverflow()).isFalse();
     assertThat(drainOneBatch(intake)).isTrue();
-    assertThat(intake.getAndClearResyncDue()).isTrue();
-    assertThat(intake.getAndClearResyncDue()).isFalse();
+    assertThat(intake.checkAndClearRecoveredFromOverflow()).isTrue();
+    assertThat(intake.checkAndClearRecoveredFromOverflow()).isFalse();
     assertThat(intake.offer(put("new", 1))).isTrue();
     assertThat(wakeUps).isEqualTo(10);
   }
@@ -73,9 +73,9 @@ class FeedIntakeTest {
     while (taken < 10_000 && intake.offer(entry(taken, RecentEntry.MAX_STAMPS))) {
       taken++;
     }
-    assertThat(intake.getAndClearResyncDue()).isFalse();
+    assertThat(intake.checkAndClearRecoveredFromOverflow()).isFalse();
     int batches = 0;
-    while (!intake.getAndClearResyncDue()) {
+    while (!intake.checkAndClearRecoveredFromOverflow()) {
       assertThat(drainOneBatch(intake)).isTrue();
       batches++;
     }
@@ -84,7 +84,7 @@ class FeedIntakeTest {
   }
 
   @Test
-  void byteLimitAlsoAppliesWhenQueuedEntriesGrow() {
+  void queueRejectsUpdateThatWouldExceedItsByteLimit() {
     FeedIntake intake = intake(Feed.RECENT, FeedIntake.MAX_KEYS);
     for (int i = 0; i < 10_000; i++) {
       assertThat(intake.offer(entry(i, 1))).isTrue();

@@ -19,7 +19,7 @@ class VipHoldDownTest {
 
   private boolean updateAndCheckStable(boolean here, long ms) {
     holdDown.recordVipLocation(here, false, nanosAt(ms));
-    return holdDown.hasVipStayedLongEnough(nanosAt(ms));
+    return holdDown.hasHeldVipForHoldDownTime(nanosAt(ms));
   }
 
   @Test
@@ -33,7 +33,7 @@ class VipHoldDownTest {
   }
 
   @Test
-  void ignoresHoldingTheVipForAFewMilliseconds() {
+  void brieflyHeldVipNeitherCountsAsStableNorTriggersHoldDown() {
     assertThat(updateAndCheckStable(true, 0)).isFalse();
     assertThat(updateAndCheckStable(false, 30)).isFalse();
     assertThat(updateAndCheckStable(false, 200)).isFalse();

@@ -37,7 +37,7 @@ class ClusterMemberViewTest {
   }
 
   @Test
-  void membersAreInSyncOnceTheirStatusMessagesAgree() {
+  void statusShowsAllMembersInSyncAfterSessionIsReplicated() {
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
     for (String name : cluster.nodes.keySet()) {
@@ -111,7 +111,7 @@ class ClusterMemberViewTest {
   }
 
   @Test
-  void memberNeverRanksAsBetterPreparedThanItself() {
+  void memberNeverRanksAsMoreReadyForFailoverThanItself() {
     ClusterMemberView members =
         new ClusterMemberView(cluster.logs.get("a"), "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
     SuccessorSelector successors = new SuccessorSelector(members, "a", true, any -> 0);

@@ -70,7 +70,7 @@ class MemberDetailsTest {
   }
 
   @Test
-  void knowsNothingAboutAMemberThatNeverResponded() {
+  void memberThatNeverRespondedShowsNoVersionUptimeOrLastContact() {
     LogMember member = new LogMember("b", "b:1", false, true, Role.FOLLOWER, false, null, null);
 
     assertThat(ClusterMemberView.MemberInfo.of(member).toMemberDetails(null, NOW))

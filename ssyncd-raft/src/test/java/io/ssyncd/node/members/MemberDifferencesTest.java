@@ -34,7 +34,7 @@ class MemberDifferencesTest {
   }
 
   @Test
-  void doesNotWarnIfMembersMatchTheConfiguration() {
+  void doesNotWarnIfConfiguredAndActualMembersMatch() {
     assertThat(
             MemberDifferences.membershipMismatchWarning(
                 CONFIG,

@@ -26,7 +26,10 @@ class ReleasedBytesTest {
    */
   private static final String OLD_CONFIGURATION_FIELD = "05" + "0005" + "02" + "6631" + "6162";
 
-  /** The same list as the testkit's {@code Releases.all()}, which this module cannot depend on. */
+  /**
+   * The same list as the testkit's {@code EarlierReleases.all()}, which this module cannot depend
+   * on.
+   */
   static List<String> releases() {
     return List.of(WireSamples.FIRST_RELEASE, "1.0.0");
   }
@@ -66,7 +69,7 @@ class ReleasedBytesTest {
 
   @ParameterizedTest
   @MethodSource("releases")
-  void decodesMemberStatusMessages(String release) throws Exception {
+  void decodesMemberStatusMessagesOfEarlierReleases(String release) throws Exception {
     for (Map.Entry<String, MemberStatusMessage> sample :
         new WireSamples(release).notices().entrySet()) {
       assertThat(MemberStatusCodec.decode(bytes(release, sample.getKey())))

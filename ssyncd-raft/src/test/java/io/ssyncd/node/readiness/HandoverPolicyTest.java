@@ -33,10 +33,10 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void shrinkingBacklogDoesNotPostponeHandover() {
+  void leaderHandsOverToReadyMemberEvenIfItsBacklogShrinks() {
     HandoverPolicy policy = policy(true);
     policy.recordOwnReadinessAndRole(member(FILLING, READY), true, 0);
-    assertThat(policy.wouldEventuallyHandOverTo(GOOD)).isTrue();
+    assertThat(policy.wouldHandOverIfProblemsPersist(GOOD)).isTrue();
     assertThat(policy.shouldHandOverNowTo(GOOD)).isFalse();
 
     Readiness smaller = Readiness.catchingUp("filling", 20_000, Duration.ofSeconds(4));
@@ -61,15 +61,15 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void leaderRestoringSessionsDoesNotHandOverToMemberWithoutStandbySync() {
-    MemberReadiness onPromotion = member(FILLING.asIntendedByOperator(), READY);
+  void leaderWithBacklogDoesNotHandOverIfSuccessorDisabledStandbySync() {
+    MemberReadiness onPromotion = member(FILLING.asDeliberateLimitation(), READY);
 
     assertThat(leaderWith(member(FILLING, READY), true).shouldHandOverNowTo(onPromotion)).isFalse();
     assertThat(leaderWith(member(DEAD, READY), true).shouldHandOverNowTo(onPromotion)).isTrue();
   }
 
   @Test
-  void withoutTrackFileOnlyMissingSessionEventsCauseHandover() {
+  void withoutTrackFileLeaderHandsOverOnlyIfRunningPoundSendsNoEvents() {
     assertThat(leaderWith(member(DEAD, READY), false).shouldHandOverNowTo(GOOD)).isFalse();
     assertThat(leaderWith(member(DEAF, READY), false).shouldHandOverNowTo(GOOD)).isTrue();
   }
@@ -89,7 +89,7 @@ class HandoverPolicyTest {
    * different readiness as the leader.
    */
   @Test
-  void handoversEventuallyStopInRandomClusters() {
+  void handoversEventuallyStopWhenMembersHaveRandomReadiness() {
     long seed = Long.getLong("ssyncd.seed", 32);
     System.out.println("seed " + seed);
     Random random = new Random(seed);
@@ -170,7 +170,7 @@ class HandoverPolicyTest {
                             following.get(a), following.get(b)))
                 .orElse(leader);
         if (successor != leader && now >= notBefore[leader]) {
-          notBefore[leader] = now + policy.recordHandoverAndGetNextDelay().toNanos();
+          notBefore[leader] = now + policy.recordHandoverAndGetPauseBeforeNext().toNanos();
           previousLeader = leader;
           handoverNanos = now;
           leader = successor;

@@ -16,7 +16,7 @@ class MemberReadinessRankingTest {
   static final Readiness REFUSING = Readiness.notReady("refusing");
   static final Readiness FILLING = Readiness.catchingUp("filling", 25_000, Duration.ofSeconds(5));
   static final List<Readiness> ALL =
-      List.of(Readiness.READY, FILLING, REFUSING, DEAF, DEAD, DEAD.asIntendedByOperator());
+      List.of(Readiness.READY, FILLING, REFUSING, DEAF, DEAD, DEAD.asDeliberateLimitation());
   static final MemberReadiness GOOD = member(Readiness.READY, Readiness.READY);
 
   static MemberReadiness member(Readiness farm, Readiness maps) {
@@ -93,8 +93,9 @@ class MemberReadinessRankingTest {
   }
 
   @Test
-  void intentionalOrClusterWideProblemsDoNotDisqualifyHandoverTarget() {
-    MemberReadiness planned = member(DEAD.asIntendedByOperator(), FILLING.asIntendedByOperator());
+  void successorStaysEligibleIfItsProblemIsOperatorIntendedOrClusterWide() {
+    MemberReadiness planned =
+        member(DEAD.asDeliberateLimitation(), FILLING.asDeliberateLimitation());
 
     assertThat(MemberReadinessRanking.isBetter(GOOD, planned)).isFalse();
     assertThat(MemberReadinessRanking.isSuccessorWorseThanLeader(planned, GOOD)).isFalse();

@@ -43,7 +43,7 @@ class FormerLeaderVipRetentionTest {
   }
 
   @Test
-  void releasesVipOnceSuccessorIsReadyWhenVipLocationIsUnknown() {
+  void formerLeaderReleasesVipToReadySuccessorIfVipHolderIsUnknown() {
     assertThat(keepsVip(VipLocation.UNKNOWN, false, 0)).isTrue();
     assertThat(keepsVip(VipLocation.UNKNOWN, true, 1)).isFalse();
   }

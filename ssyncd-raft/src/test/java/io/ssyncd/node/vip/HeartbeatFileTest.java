@@ -22,7 +22,7 @@ class HeartbeatFileTest {
   void keepalivedCheckScriptFailsOnlyForStaleHeartbeat() throws Exception {
     Path file = directory.resolve("ready.alive");
     HeartbeatFile heartbeat = new HeartbeatFile(file);
-    heartbeat.renew();
+    heartbeat.writeHeartbeat();
     long beat = Long.parseLong(Files.readString(file).strip());
 
     // Date the heartbeat an hour ahead, so that the result does not depend on the speed of this
@@ -35,18 +35,18 @@ class HeartbeatFileTest {
     assertThat(runCheckScript(file)).isZero();
 
     heartbeat.close();
-    heartbeat.renew();
+    heartbeat.writeHeartbeat();
     assertThat(file).doesNotExist();
     assertThat(runCheckScript(file)).isZero();
   }
 
   @Test
-  void removesAHeartbeatThatCannotBeRenewed() throws Exception {
+  void deletesHeartbeatFileIfItCannotBeRewritten() throws Exception {
     Path file = directory.resolve("ready.alive");
     HeartbeatFile heartbeat = new HeartbeatFile(file);
-    heartbeat.renew();
+    heartbeat.writeHeartbeat();
     Files.createDirectory(directory.resolve(".ready.alive.next"));
-    heartbeat.renew();
+    heartbeat.writeHeartbeat();
     assertThat(file).doesNotExist();
   }
 }

@@ -97,7 +97,7 @@ public class NotifyFifoTest {
       awaitLines(1);
     }
     Files.delete(file);
-    fifo.closeIfReplaced();
+    fifo.closeIfFifoWasRemovedOrReplaced();
     awaitWarning("does not exist");
     createFifo(file);
     try (FileChannel keepalived = openAsKeepalived(file)) {

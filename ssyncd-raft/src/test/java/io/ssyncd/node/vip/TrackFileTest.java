@@ -122,7 +122,7 @@ class TrackFileTest {
    * that is not ready.
    */
   @Test
-  void deletesTrackFileIfItsValueCannotBeLowered() throws Exception {
+  void deletesTrackFileIfWritingLowerPriorityFails() throws Exception {
     Path file = directory.resolve("ready");
     TrackFile track = new TrackFile(file, () -> 0);
     track.write(100);
@@ -195,7 +195,7 @@ class TrackFileTest {
 
   /** keepalived would treat a leftover value in the track file as the state of the new process. */
   @Test
-  void startupOverwritesTheValueOfAnEarlierProcess() throws Exception {
+  void startupOverwritesTrackFileLeftByPreviousDaemon() throws Exception {
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
       cluster.gate = NodeConfig.Gate.STRICT;
       Files.createDirectories(cluster.trackFile("a").getParent());

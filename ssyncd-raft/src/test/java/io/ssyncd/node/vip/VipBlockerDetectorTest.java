@@ -91,7 +91,7 @@ class VipBlockerDetectorTest {
   }
 
   @Test
-  void keepsReportingMinimumVrrpPriorityForOneMinuteAfterTrackValueDrops() {
+  void stillReportsVrrpPriorityOneForAMinuteAfterTrackFileForcesIt() {
     reportState(VrrpState.BACKUP, 50);
     reportState(VrrpState.BACKUP_PRIORITY, 1);
     assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNotNull();

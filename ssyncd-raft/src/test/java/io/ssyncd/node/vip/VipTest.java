@@ -37,7 +37,7 @@ class VipTest {
   }
 
   @Test
-  void leaderWithoutVipRestoresSessionsButDoesNotReplicate() {
+  void leaderRestoresSessionsButDelaysIngestUntilItHoldsVip() {
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
@@ -107,7 +107,7 @@ class VipTest {
   }
 
   @Test
-  void transferWithoutATargetPrefersTheVipHolder() throws Exception {
+  void leadershipTransferPrefersVipHolderIfNoTargetIsGiven() throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");
     cluster.addresses.get("c").add(vip);

@@ -112,7 +112,7 @@ class WarningCatalogueTest {
   }
 
   @Test
-  void warningEqualityIgnoresStructuredFields() {
+  void warningsAreEqualIfCodeAndTextMatch() {
     Warning plain = new Warning("lag", "lb2 is behind");
     Warning detailed =
         WarningCatalogue.LAG.createWarning("lb2 is behind", WarningField.MEMBER.withValue("lb2"));

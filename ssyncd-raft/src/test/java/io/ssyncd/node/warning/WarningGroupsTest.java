@@ -29,7 +29,7 @@ class WarningGroupsTest {
   }
 
   @Test
-  void groupsWriteFailureWithUnreachablePoundOfSameFarmOnly() {
+  void writeFailureIsGroupedWithPoundUnreachableWarningOnlyForSameFarm() {
     assertThat(
             groups(
                 "promotion-late lb1 cluster",

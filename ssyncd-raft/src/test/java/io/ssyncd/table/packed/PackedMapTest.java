@@ -150,7 +150,7 @@ class PackedMapTest {
    * size.
    */
   @Test
-  void segmentSizeStaysBoundedAsRecordsAreAdded() {
+  void largestMapSegmentStaysSmallAsMapGrows() {
     PackedMap map = new PackedMap(KEY_LENGTH_OFFSET);
     List<Integer> longest = new ArrayList<>();
     for (int number = 0; number < 50_000; number++) {

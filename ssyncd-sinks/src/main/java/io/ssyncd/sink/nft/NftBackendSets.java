@@ -36,8 +36,8 @@ final class NftBackendSets {
    *
    * @param tally receives a note if the set is unusable
    */
-  Predicate<Bytes> loadPredicateForValidBackends(
-      MapShape map, NftMaps maps, ScopeReport.Tally tally) throws IOException {
+  Predicate<Bytes> readBackendSetAsFilter(MapShape map, NftMaps maps, ScopeReport.Tally tally)
+      throws IOException {
     String name = backendSetNameForMap(map.name());
     if (name == null) {
       return ALL;

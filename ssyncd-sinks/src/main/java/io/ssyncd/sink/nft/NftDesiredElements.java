@@ -161,10 +161,7 @@ final class NftDesiredElements {
       atMs =
           Math.max(
               atMs,
-              recent
-                  .get()
-                  .deletionTimeOfMatchingXtRecentEntryMs(entry, cluster)
-                  .orElse(Long.MIN_VALUE));
+              recent.get().sourceEntryDeletedInClusterAtMs(entry, cluster).orElse(Long.MIN_VALUE));
     }
     return entry.usedMs() < atMs;
   }
@@ -173,7 +170,7 @@ final class NftDesiredElements {
    * Returns whether the given element has been deleted from the replicated state since this write
    * began.
    */
-  boolean wasDeletedDuringWrite(Element wanted, long nowMs) {
+  boolean wasDeletedInClusterDuringWrite(Element wanted, long nowMs) {
     NftEntry entry = NftEntry.of(map, wanted, nowMs);
     return cluster.get(NftEntry.key(map.name(), map.key(), entry.key())) == null
         && deletedFromClusterAtMs(entry) != Long.MIN_VALUE

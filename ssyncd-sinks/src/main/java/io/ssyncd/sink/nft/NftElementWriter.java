@@ -164,7 +164,7 @@ final class NftElementWriter {
                   "every attempt to write the element conflicted with a concurrent change to it"));
     } else {
       List<Element> rest =
-          selectElementsStillToWrite(handleRefusalsAndSelectRetries(batch, refusals));
+          selectElementsStillToWrite(recordRefusalsAndSelectElementsToRetry(batch, refusals));
       int half = rest.size() / 2;
       writeBatchWithRetries(rest.subList(0, half), attemptNumber + 1);
       writeBatchWithRetries(
@@ -273,8 +273,8 @@ final class NftElementWriter {
     return due;
   }
 
-  private List<Element> handleRefusalsAndSelectRetries(List<Element> sent, List<Refusal> refusals)
-      throws IOException {
+  private List<Element> recordRefusalsAndSelectElementsToRetry(
+      List<Element> sent, List<Refusal> refusals) throws IOException {
     List<Element> rest = new ArrayList<>(sent);
     boolean changed = false;
     for (Refusal refusal : refusals) {

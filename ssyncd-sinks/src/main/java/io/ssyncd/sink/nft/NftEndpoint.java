@@ -87,7 +87,7 @@ public final class NftEndpoint implements Endpoint {
 
   @Override
   public Map<String, Boolean> optionalHostFeatures() {
-    return check.whichNatAndMapRulesExist();
+    return check.rulePresenceByDescription();
   }
 
   @Override

@@ -7,7 +7,7 @@ import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.MapsOpener;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftMaps;
-import io.ssyncd.source.nft.TableRules;
+import io.ssyncd.source.nft.NftTableRuleSummary;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,7 +40,7 @@ record NftHostCheck(NftConfig config, MapsOpener opener, IpForwardingSettings fo
         }
       }
       for (String table : tablesOfSelectedMaps(names)) {
-        TableRules rules = kernel.summarizeActiveRules(table).orElse(null);
+        NftTableRuleSummary rules = kernel.summarizeActiveRules(table).orElse(null);
         if (rules != null
             && forwarding.isForwardingNeededButDisabled(
                 rules, IpForwardingSettings.IpVersion.IPV4)) {

@@ -82,7 +82,7 @@ final class NftMapSync {
       throws IOException, InterruptedException, FencedException {
     NftElementWriter writer = new NftElementWriter(maps, map, order.fence(), existing);
     loadExistingElements(writer);
-    planChanges(isValidBackend);
+    planElementWritesAndRemovals(isValidBackend);
     if (deletedLocally > 0) {
       tally.note(
           deletedLocally
@@ -90,7 +90,7 @@ final class NftMapSync {
               + " replicates these deletions, so the elements are not restored.");
     }
     if (order.dryRun()) {
-      return reportDryRunAndCountNeededElements();
+      return reportDryRunAndReturnRequiredMapSize();
     }
     // Read each element from the kernel again before removing it. An element must stay if its
     // client has sent a packet since the removal was planned.
@@ -101,7 +101,7 @@ final class NftMapSync {
           return current == null || !shouldRemoveBecauseDeletedInCluster(current);
         });
     tally.removed(writer.remove(dropped));
-    writer.put(writes, !order.routine() || order.mayTargetBeServingClients());
+    writer.put(writes, !order.routine() || order.mayProxyBeServingClients());
     tally
         .unchanged(writer.upToDateCount())
         .refused(
@@ -133,7 +133,7 @@ final class NftMapSync {
    *
    * @return the number of elements that the map would hold if it had no size limit
    */
-  private int reportDryRunAndCountNeededElements() {
+  private int reportDryRunAndReturnRequiredMapSize() {
     int staying = existing.size() - dropped.size();
     int missing = (int) writes.stream().filter(this::isMissingFromKernelMap).count();
     int freeSlots = map.size() == 0 ? missing : Math.max(0, map.size() - staying);
@@ -179,7 +179,7 @@ final class NftMapSync {
     return !existing.containsKey(expectedElement.key());
   }
 
-  private void planChanges(Predicate<Bytes> isValidBackend) {
+  private void planElementWritesAndRemovals(Predicate<Bytes> isValidBackend) {
     long now = System.currentTimeMillis();
     int known = 0;
     for (Element each : wanted.allElements()) {
@@ -191,7 +191,7 @@ final class NftMapSync {
         tally.refused(Reason.EXPIRED, () -> "the element has expired");
       } else if (current == null && seenByPoller.test(each.key())) {
         deletedLocally++;
-      } else if (current == null && wanted.wasDeletedDuringWrite(each, now)) {
+      } else if (current == null && wanted.wasDeletedInClusterDuringWrite(each, now)) {
         // Do not restore an element that was deleted from the replicated state during this write.
         // This check must follow the seenByPoller check. A local deletion is visible to
         // seenByPoller until it commits, and to this check afterwards. In the opposite order, both

@@ -11,7 +11,7 @@ import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.MapsOpener;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftMaps;
-import io.ssyncd.source.nft.TableRules;
+import io.ssyncd.source.nft.NftTableRuleSummary;
 import io.ssyncd.source.recent.TableFiles;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
@@ -64,7 +64,7 @@ final class NftReadiness implements ReadinessPoller.Check {
   // cache the contents of that ruleset.
   private OptionalLong generation = OptionalLong.empty();
   private final SortedMap<String, MapShape> selected = new TreeMap<>();
-  private final Map<String, Optional<TableRules>> rules = new HashMap<>();
+  private final Map<String, Optional<NftTableRuleSummary>> rules = new HashMap<>();
   private final Map<String, String> emptyBackendSets = new HashMap<>();
 
   /**
@@ -120,7 +120,7 @@ final class NftReadiness implements ReadinessPoller.Check {
             Readiness.notReady(
                     "this host has not yet moved the farm from iptables to nftables: "
                         + found.reason())
-                .asIntendedByOperator();
+                .asDeliberateLimitation();
       }
       result = result.worseOf(found);
     }
@@ -129,7 +129,7 @@ final class NftReadiness implements ReadinessPoller.Check {
         result =
             result.worseOf(
                 Readiness.notReady("nft.maps does not include the replicated map " + scope.name())
-                    .asIntendedByOperator());
+                    .asDeliberateLimitation());
       }
     }
     compatibilityCheck.retainCachedResultsFor(selected.keySet());
@@ -156,9 +156,12 @@ final class NftReadiness implements ReadinessPoller.Check {
               "the map " + map.name() + " cannot hold sessions: " + map.objection().get())
           : Readiness.READY;
     }
-    Optional<TableRules> active = rules.getOrDefault(tableNameOfMap(map.name()), Optional.empty());
+    Optional<NftTableRuleSummary> active =
+        rules.getOrDefault(tableNameOfMap(map.name()), Optional.empty());
     Readiness result =
-        active.isEmpty() ? Readiness.READY : checkRules(map, active.get(), mapsWithRecords);
+        active.isEmpty()
+            ? Readiness.READY
+            : checkThatRulesRouteClientsUsingMap(map, active.get(), mapsWithRecords);
     String emptySet = emptyBackendSets.get(map.name());
     if (hasRecords && emptySet != null) {
       result = result.worseOf(Readiness.notReady("the set of backends " + emptySet + " is empty"));
@@ -172,7 +175,8 @@ final class NftReadiness implements ReadinessPoller.Check {
     return names;
   }
 
-  private Readiness checkRules(MapShape map, TableRules activeRules, Set<String> mapsWithRecords)
+  private Readiness checkThatRulesRouteClientsUsingMap(
+      MapShape map, NftTableRuleSummary activeRules, Set<String> mapsWithRecords)
       throws IOException {
     String table = tableNameOfMap(map.name());
     if (!usesMap(activeRules, map.name())) {
@@ -261,14 +265,14 @@ final class NftReadiness implements ReadinessPoller.Check {
       }
     }
     generation = current;
-    optionalParts = detectWhichNatAndMapRulesExist();
+    optionalParts = detectRulePresenceByDescription();
   }
 
-  private Map<String, Boolean> detectWhichNatAndMapRulesExist() {
+  private Map<String, Boolean> detectRulePresenceByDescription() {
     Map<String, Boolean> parts = new HashMap<>();
     for (String map : selected.keySet()) {
       String table = tableNameOfMap(map);
-      TableRules active = rules.getOrDefault(table, Optional.empty()).orElse(null);
+      NftTableRuleSummary active = rules.getOrDefault(table, Optional.empty()).orElse(null);
       if (active != null) {
         parts.put("an active rule that uses the map " + map, usesMap(active, map));
         parts.put("an IPv4 dnat rule in the table " + table, active.hasIpv4DnatRule());
@@ -287,11 +291,11 @@ final class NftReadiness implements ReadinessPoller.Check {
    * farm may use direct server return, route responses through the balancer, or serve only one IP
    * version. May be called from any thread.
    */
-  Map<String, Boolean> whichNatAndMapRulesExist() {
+  Map<String, Boolean> rulePresenceByDescription() {
     return optionalParts;
   }
 
-  private static boolean usesMap(TableRules activeRules, String map) {
+  private static boolean usesMap(NftTableRuleSummary activeRules, String map) {
     return activeRules.usedMaps().contains(map.substring(tableNameOfMap(map).length() + 1));
   }
 

@@ -41,7 +41,7 @@ final class NftRecordRouter {
    * Returns the other nftables maps that are filled from the same xt_recent tables as the given
    * map. Typically the result is the IPv6 counterpart of an IPv4 map, or vice versa.
    */
-  List<String> mapsWithSameRecentTables(String map) {
+  List<String> otherMapsFilledFromSameXtRecentTables(String map) {
     return recent.entrySet().stream()
         .filter(each -> !each.getKey().equals(map))
         .filter(

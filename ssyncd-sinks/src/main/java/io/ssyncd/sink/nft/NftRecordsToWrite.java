@@ -29,7 +29,7 @@ record NftRecordsToWrite(
   private static final int FULL_SCAN_RATIO = 2 * NftMapSync.LOOKUP_COST_RATIO;
 
   /** Selects all records for writing, so that the entire nftables map is listed and compared. */
-  static NftRecordsToWrite selectAll(Collection<SessionRecord> records) {
+  static NftRecordsToWrite ofAllRecords(Collection<SessionRecord> records) {
     return new NftRecordsToWrite(records, Optional.empty(), 0);
   }
 
@@ -40,7 +40,7 @@ record NftRecordsToWrite(
    * @param lastWrittenRecords the records that the last write left in the map, or empty if they are
    *     unknown
    */
-  static NftRecordsToWrite selectChangedSinceLastWrite(
+  static NftRecordsToWrite ofChangedRecordsOrAllIfCheaper(
       Map<SessionKey, SessionRecord> lastWrittenRecords, Map<SessionKey, SessionRecord> records) {
     List<SessionRecord> changed = new ArrayList<>();
     List<OpaqueKey> deletedKeys = new ArrayList<>();
@@ -60,7 +60,7 @@ record NftRecordsToWrite(
             });
     return lastWrittenRecords.isEmpty()
             || (changed.size() + deletedKeys.size()) * FULL_SCAN_RATIO > records.size()
-        ? selectAll(records.values())
+        ? ofAllRecords(records.values())
         : new NftRecordsToWrite(changed, Optional.of(deletedKeys), records.size() - changed.size());
   }
 

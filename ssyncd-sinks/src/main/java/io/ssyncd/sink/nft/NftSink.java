@@ -103,7 +103,7 @@ public final class NftSink implements SessionSink {
   @Override
   public List<ScopeReport> write(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
-    WriteOrder mapOrder = replaceXtRecentTablesWithMaps(order);
+    WriteOrder mapOrder = redirectXtRecentWritesToNftMaps(order);
     if (mapOrder.scopes().isEmpty() && !order.scopes().isEmpty()) {
       return List.of();
     }
@@ -147,11 +147,11 @@ public final class NftSink implements SessionSink {
     for (Map.Entry<Scope, List<SessionRecord>> each : byMap.entrySet()) {
       int unused =
           maps.runExclusively(
-              in -> writeForwardedRecordsToMap(order, in, each.getKey(), each.getValue()));
+              in -> writeOnlyGivenRecordsToMap(order, in, each.getKey(), each.getValue()));
     }
   }
 
-  private int writeForwardedRecordsToMap(
+  private int writeOnlyGivenRecordsToMap(
       WriteOrder order, NftMaps kernelMaps, Scope scope, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
     MapShape map = kernelMaps.find(scope.name()).orElse(null);
@@ -165,15 +165,14 @@ public final class NftSink implements SessionSink {
     NftDesiredElements wanted =
         new NftDesiredElements(map, order.table(), only, Optional.empty(), tally);
     return new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally)
-        .syncMapAndEstimateElementCount(
-            backends.loadPredicateForValidBackends(map, kernelMaps, tally));
+        .syncMapAndEstimateElementCount(backends.readBackendSetAsFilter(map, kernelMaps, tally));
   }
 
   /**
    * Returns a copy of the write request in which each xt_recent table is replaced by the nftables
    * maps that receive the table's entries.
    */
-  private WriteOrder replaceXtRecentTablesWithMaps(WriteOrder order) {
+  private WriteOrder redirectXtRecentWritesToNftMaps(WriteOrder order) {
     Set<Scope> wanted =
         order.scopes().stream()
             .flatMap(scope -> scopes.destinationMapsFor(scope).stream())
@@ -184,7 +183,7 @@ public final class NftSink implements SessionSink {
 
   private List<ScopeReport> write(WriteOrder order, NftMaps kernelMaps, ScopeFailures failures)
       throws IOException, InterruptedException, FencedException {
-    SortedMap<String, Optional<MapShape>> found = findRequestedMaps(order, kernelMaps);
+    SortedMap<String, Optional<MapShape>> found = lookUpMapsToWrite(order, kernelMaps);
     List<ScopeReport> reports = new ArrayList<>();
     for (Map.Entry<String, Optional<MapShape>> each : found.entrySet()) {
       String name = each.getKey();
@@ -206,7 +205,7 @@ public final class NftSink implements SessionSink {
    * Looks up the maps that the write request covers. The value is empty for a map that does not
    * exist on this host.
    */
-  private SortedMap<String, Optional<MapShape>> findRequestedMaps(
+  private SortedMap<String, Optional<MapShape>> lookUpMapsToWrite(
       WriteOrder order, NftMaps kernelMaps) throws IOException {
     SortedMap<String, Optional<MapShape>> found = new TreeMap<>();
     for (Scope scope : order.scopes()) {
@@ -257,8 +256,8 @@ public final class NftSink implements SessionSink {
         order.routine() && recent.isEmpty() ? NftRecordsToWrite.byKey(records) : Map.of();
     NftRecordsToWrite changed =
         order.scopes().isEmpty() || recordsByKey.isEmpty()
-            ? NftRecordsToWrite.selectAll(records)
-            : NftRecordsToWrite.selectChangedSinceLastWrite(
+            ? NftRecordsToWrite.ofAllRecords(records)
+            : NftRecordsToWrite.ofChangedRecordsOrAllIfCheaper(
                 written.lastWrittenRecords(map), recordsByKey);
     NftDesiredElements wanted = new NftDesiredElements(map, order.table(), changed, recent, tally);
     if (recent.isPresent()) {
@@ -268,7 +267,7 @@ public final class NftSink implements SessionSink {
         new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally);
     long elements =
         write.syncMapAndEstimateElementCount(
-            backends.loadPredicateForValidBackends(map, kernelMaps, tally));
+            backends.readBackendSetAsFilter(map, kernelMaps, tally));
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
@@ -289,7 +288,7 @@ public final class NftSink implements SessionSink {
       NftMaps kernelMaps,
       ScopeReport.Tally tally)
       throws IOException {
-    for (String sibling : scopes.mapsWithSameRecentTables(map.name())) {
+    for (String sibling : scopes.otherMapsFilledFromSameXtRecentTables(map.name())) {
       if (kernelMaps.find(sibling).filter(its -> !its.key().equals(map.key())).isPresent()) {
         return;
       }
@@ -416,7 +415,7 @@ public final class NftSink implements SessionSink {
     try {
       return maps.runExclusively(
           in -> {
-            written.discardSamplesOfWrittenElements();
+            written.resetLostElementDetection();
             return operation.apply(in, new NftMapEraser(in));
           });
     } catch (FencedException e) {

@@ -58,7 +58,7 @@ final class WrittenNftElementSample {
    *
    * @param rulesetGeneration the ruleset's generation number; see {@link NftMaps#rulesetGeneration}
    */
-  boolean needsVerification(OptionalLong rulesetGeneration) {
+  boolean hasElementsUncheckedSinceRulesetChange(OptionalLong rulesetGeneration) {
     if (rulesetGeneration.isEmpty() || !rulesetGeneration.equals(generation)) {
       generation = rulesetGeneration;
       unverified = expiryByKey.size();
@@ -70,7 +70,8 @@ final class WrittenNftElementSample {
    * Looks up the next {@code maxLookups} sampled elements in the kernel's map, and returns whether
    * any of them is missing.
    */
-  boolean detectMissingElement(NftMaps maps, MapShape map, int maxLookups) throws IOException {
+  boolean isAnyOfNextElementsMissingFromKernel(NftMaps maps, MapShape map, int maxLookups)
+      throws IOException {
     long soonMs = System.currentTimeMillis() + EXPIRY_MARGIN_MS;
     Map<Bytes, Long> next = new LinkedHashMap<>();
     Iterator<Map.Entry<Bytes, Long>> each = expiryByKey.entrySet().iterator();

@@ -123,7 +123,7 @@ final class WrittenNftMapTracker {
    * lost elements. Call this method when an operator deletes elements, so that they are not
    * reported as lost. The caller must hold the lock of {@link #maps}.
    */
-  void discardSamplesOfWrittenElements() {
+  void resetLostElementDetection() {
     samples.clear();
   }
 
@@ -145,8 +145,11 @@ final class WrittenNftMapTracker {
     for (Map.Entry<String, WrittenNftElementSample> each : Map.copyOf(samples).entrySet()) {
       WrittenNftElementSample sample = each.getValue();
       Optional<MapShape> map =
-          sample.needsVerification(generation) ? kernelMaps.find(each.getKey()) : Optional.empty();
-      if (map.isPresent() && sample.detectMissingElement(kernelMaps, map.get(), limit)) {
+          sample.hasElementsUncheckedSinceRulesetChange(generation)
+              ? kernelMaps.find(each.getKey())
+              : Optional.empty();
+      if (map.isPresent()
+          && sample.isAnyOfNextElementsMissingFromKernel(kernelMaps, map.get(), limit)) {
         log.info(
             "The nftables map {} has lost elements. They will be written again.", each.getKey());
         samples.remove(each.getKey());

@@ -146,7 +146,7 @@ public final class BackupListener implements AutoCloseable {
         counters.frameCount(),
         counters.unsentChangeCountsByReason(),
         counters.disconnectsByReason(),
-        counters.hasSentSeveralServicesOfOneListener());
+        counters.hasSeenMultiServicePoundListener());
   }
 
   /** Returns the current warnings about legacy backups. May be called from any thread. */
@@ -172,7 +172,7 @@ public final class BackupListener implements AutoCloseable {
                   + " session changes were not sent to legacy backups, because this host's"
                   + " pound.cfg lacks their service or backend."));
     }
-    if (counters.hasSentSeveralServicesOfOneListener() && !connections.isEmpty()) {
+    if (counters.hasSeenMultiServicePoundListener() && !connections.isEmpty()) {
       all.add(
           WarningCatalogue.OLD_BACKUP_SERVICES.createWarning(
               "A Pound listener has sessions in several services, but a legacy backup stores the"

@@ -254,7 +254,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
     }
     if (entry instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear clear) {
-      frames.clear(clear);
+      frames.sendClearForMatchingFarmsOrTables(clear);
     }
   }
 

@@ -69,9 +69,9 @@ final class LegacyBackupFrameWriter {
       counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
     }
-    HttpSession other = indexMapper.findSameSessionUnderOtherKey(replicatedSession.key());
+    HttpSession other = indexMapper.findSessionUnderAlternateServiceKey(replicatedSession.key());
     boolean newer = other != null && other.lastAccessMs() > replicatedSession.lastAccessMs();
-    if (newer || !isSendableElseCountAsUnsent(PairEncoder.refusal(session))) {
+    if (newer || !checkSendableAndCountIfNot(PairEncoder.refusal(session))) {
       return;
     }
     detectListenerWithMultipleServices(session.key());
@@ -88,12 +88,12 @@ final class LegacyBackupFrameWriter {
   private void detectListenerWithMultipleServices(HttpKey key) {
     Long before = serviceOf.putIfAbsent(key.farm() + "/" + key.listener(), key.service());
     if (before != null && before != key.service()) {
-      counters.recordListenerWithMultipleServices();
+      counters.recordMultiServicePoundListener();
     }
   }
 
   private void sendPut(RecentEntry entry) throws IOException, InterruptedException {
-    if (!isSendableElseCountAsUnsent(PairEncoder.refusal(entry.key()))) {
+    if (!checkSendableAndCountIfNot(PairEncoder.refusal(entry.key()))) {
       return;
     }
     long[] jiffies;
@@ -122,7 +122,7 @@ final class LegacyBackupFrameWriter {
     if (key instanceof HttpKey http) {
       sendDelete(http);
     } else if (key instanceof RecentKey recent
-        && isSendableElseCountAsUnsent(PairEncoder.refusal(recent))) {
+        && checkSendableAndCountIfNot(PairEncoder.refusal(recent))) {
       PairEncoder.entryGone(recent, flushIfFullAndGetBuffer());
       counters.countFrame();
     }
@@ -134,19 +134,19 @@ final class LegacyBackupFrameWriter {
       counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
     }
-    HttpSession other = indexMapper.findSameSessionUnderOtherKey(replicatedKey);
+    HttpSession other = indexMapper.findSessionUnderAlternateServiceKey(replicatedKey);
     if (other != null) {
       // A session can be replicated under two keys: one with its service's stable ID, and one with
       // the service's position in pound.cfg. Only one of the two was deleted, so send the remaining
       // session instead of a deletion.
       sendPut(other);
-    } else if (isSendableElseCountAsUnsent(PairEncoder.refusal(key))) {
+    } else if (checkSendableAndCountIfNot(PairEncoder.refusal(key))) {
       PairEncoder.sessionGone(key, flushIfFullAndGetBuffer());
       counters.countFrame();
     }
   }
 
-  void clear(Entry.Operation.Clear clear) throws IOException {
+  void sendClearForMatchingFarmsOrTables(Entry.Operation.Clear clear) throws IOException {
     for (Scope scope : Set.copyOf(sentScopes)) {
       if (scope.kind() == clear.kind() && (clear.scope() == null || scope.equals(clear.scope()))) {
         clearScope(scope);
@@ -165,7 +165,7 @@ final class LegacyBackupFrameWriter {
     }
   }
 
-  private boolean isSendableElseCountAsUnsent(Optional<String> unsendableReason) {
+  private boolean checkSendableAndCountIfNot(Optional<String> unsendableReason) {
     unsendableReason.ifPresent(counters::countUnsendableChange);
     return unsendableReason.isEmpty();
   }

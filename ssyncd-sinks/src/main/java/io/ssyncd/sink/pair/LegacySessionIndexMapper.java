@@ -91,7 +91,7 @@ final class LegacySessionIndexMapper {
    * service's position in pound.cfg. Given one key, returns the replicated session under the other
    * key, or null if there is none.
    */
-  @Nullable HttpSession findSameSessionUnderOtherKey(HttpKey key) {
+  @Nullable HttpSession findSessionUnderAlternateServiceKey(HttpKey key) {
     return (HttpSession) localRecords.other(key, table);
   }
 }

@@ -76,23 +76,23 @@ final class CatchUpDumpScheduler {
     lastWriteNanos = now;
     if (pendingConnection == null) {
       firstWriteNanos = now;
-      scheduleCheckForDueSessionDump();
+      scheduleNextAttemptToRequestDump();
     }
     pendingConnection = pound;
   }
 
-  private void scheduleCheckForDueSessionDump() {
+  private void scheduleNextAttemptToRequestDump() {
     CompletableFuture.delayedExecutor(POLL_MS, TimeUnit.MILLISECONDS, link::later)
         .execute(this::requestSessionDumpIfDue);
   }
 
   private void requestSessionDumpIfDue() {
     if (!writeLock.tryLock()) {
-      scheduleCheckForDueSessionDump();
+      scheduleNextAttemptToRequestDump();
       return;
     }
     try {
-      PoundConnection pound = takeConnectionIfSessionDumpIsDue();
+      PoundConnection pound = claimDueDumpAndReturnItsConnection();
       if (pound != null) {
         var unused = pound.request();
       }
@@ -114,7 +114,7 @@ final class CatchUpDumpScheduler {
    * Returns the connection on which to request a dump now, or null if no dump is needed or it is
    * not due yet.
    */
-  private synchronized @Nullable PoundConnection takeConnectionIfSessionDumpIsDue() {
+  private synchronized @Nullable PoundConnection claimDueDumpAndReturnItsConnection() {
     PoundConnection pound = pendingConnection;
     if (pound == null || pound.isTelling() || !link.isCurrentConnection(pound)) {
       pendingConnection = null;
@@ -124,7 +124,7 @@ final class CatchUpDumpScheduler {
     boolean due =
         now - lastWriteNanos >= BURST_END_NANOS || now - firstWriteNanos >= FIRST_WAIT_NANOS;
     if (!due || now - notBeforeNanos < 0 || pound.isDumping()) {
-      scheduleCheckForDueSessionDump();
+      scheduleNextAttemptToRequestDump();
       return null;
     }
     pendingConnection = null;

@@ -42,18 +42,18 @@ public final class HttpSection {
       }
       KindSettings tool = section.section("poundctl");
       if (tool.present()) {
-        tools.put(farm, readPoundctl(tool));
+        tools.put(farm, readPoundctlSettings(tool));
       }
     }
     return new PoundEndpoints(
-        readLinkConfig(http, socketDir, maxSessions),
+        readPoundConnectionSettings(http, socketDir, maxSessions),
         configurations,
         pattern,
         tools,
         Optional.of(data.resolve("pound")));
   }
 
-  private static Function<String, PoundLinkConfig> readLinkConfig(
+  private static Function<String, PoundLinkConfig> readPoundConnectionSettings(
       KindSettings http, Path socketDir, int maxSessions) {
     Optional<String> user = http.string("user");
     Duration hold =
@@ -61,7 +61,7 @@ public final class HttpSection {
     Duration quiet =
         http.duration(
             "dump-quiet", Duration.ofMillis(500), Duration.ofMillis(50), Duration.ofMinutes(1));
-    Thinning thinning = readTimestampUpdateThrottle(http.section("thinning"));
+    Thinning thinning = readTimestampUpdateRateLimit(http.section("thinning"));
     Adopt adopt = http.word("adopt", Adopt.NEWER, Adopt.class);
     return farm ->
         PoundLinkConfig.of(farm)
@@ -74,7 +74,7 @@ public final class HttpSection {
             .withAdopt(adopt);
   }
 
-  private static PoundctlTool readPoundctl(KindSettings poundctl) {
+  private static PoundctlTool readPoundctlSettings(KindSettings poundctl) {
     return new PoundctlTool(
         readAbsolutePath(poundctl, "program"),
         readAbsolutePath(poundctl, "socket"),
@@ -98,7 +98,7 @@ public final class HttpSection {
     return path;
   }
 
-  private static Thinning readTimestampUpdateThrottle(KindSettings section) {
+  private static Thinning readTimestampUpdateRateLimit(KindSettings section) {
     Thinning fallback = Thinning.DEFAULT;
     Duration least =
         section.duration("least", fallback.least(), Duration.ofSeconds(1), Duration.ofHours(1));

@@ -51,7 +51,7 @@ final class LostPoundSessionTracker {
    * <p>On a standby, the session is not queued if its replicated copy has expired too. That saves
    * CPU time, because Pound deletes expired sessions in large batches, once a minute.
    */
-  void add(HttpKey key) {
+  void queueForRewriteUnlessExpiredOnStandby(HttpKey key) {
     TableView table = standbyTable;
     PoundFarm farm = link.farm().running();
     long nowMs = link.config().clock().clusterTimeMillis();

@@ -72,7 +72,7 @@ public final class PoundEndpoint implements Endpoint {
   private final PoundSource source;
   private final PoundSink sink;
   private final Optional<MaintenanceLink> maintenance;
-  private final UnmappableSessionDetector unmappableSessions;
+  private final PoundConfigSessionMismatchDetector unmappableSessions;
   private final PoundMonitor monitor;
   private final ReadinessPoller liveness;
   private final ReadinessPoller unmappableScan;
@@ -119,7 +119,7 @@ public final class PoundEndpoint implements Endpoint {
     this.source = new PoundSource(link, worker);
     this.maintenance = tool.map(found -> new MaintenanceLink(link, found, kept));
     this.sink = new PoundSink(link, tool, maintenance);
-    this.unmappableSessions = new UnmappableSessionDetector(link);
+    this.unmappableSessions = new PoundConfigSessionMismatchDetector(link);
     sink.setChangeListener(unmappableSessions::onMutationsApplied);
     this.monitor = new PoundMonitor(link);
     this.liveness =
@@ -131,9 +131,9 @@ public final class PoundEndpoint implements Endpoint {
         new ReadinessPoller(
             "the sessions of " + config.farm(),
             ReadinessPoller.INTERVAL,
-            this::scanUnmappableSessions);
+            this::scanForSessionsPoundWouldRefuse);
     schedulePeriodically(farm::refresh, REFRESH_MS);
-    schedulePeriodically(sink::checkPoundctl, REFRESH_MS);
+    schedulePeriodically(sink::checkThatPoundctlCanRun, REFRESH_MS);
     schedulePeriodically(() -> config.clock().millis(), CLOCK_CHECK_INTERVAL_MS);
     schedulePeriodically(
         source::tick, Math.max(1, Math.min(MAX_TICK_MS, config.deleteHold().toMillis() / 4)));
@@ -145,7 +145,8 @@ public final class PoundEndpoint implements Endpoint {
         known -> schedulePeriodically(() -> pollDisabledBackends(known), MAINTENANCE_POLL_MS));
     maintenance.ifPresent(
         known ->
-            schedulePeriodically(() -> retryFailedPoundctlOnStandby(known), POUNDCTL_RETRY_MS));
+            schedulePeriodically(
+                () -> checkIfPoundctlRecoveredOnStandby(known), POUNDCTL_RETRY_MS));
     link.open();
   }
 
@@ -166,7 +167,7 @@ public final class PoundEndpoint implements Endpoint {
     }
   }
 
-  private void retryFailedPoundctlOnStandby(MaintenanceLink backendStateLink) {
+  private void checkIfPoundctlRecoveredOnStandby(MaintenanceLink backendStateLink) {
     try {
       if (!source.reporting()) {
         backendStateLink.askAgain();
@@ -209,7 +210,7 @@ public final class PoundEndpoint implements Endpoint {
    */
   @Override
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes) {
-    rereadPoundSessionsAfterOperatorDeletion();
+    resyncFromPoundAfterOperatorDeletesSessions();
     return Collections.emptySortedMap();
   }
 
@@ -221,7 +222,7 @@ public final class PoundEndpoint implements Endpoint {
   @Override
   public int forget(Collection<SessionKey> keys) {
     if (keys.stream().anyMatch(key -> key.scope().equals(Scope.farm(config.farm())))) {
-      rereadPoundSessionsAfterOperatorDeletion();
+      resyncFromPoundAfterOperatorDeletesSessions();
     }
     return 0;
   }
@@ -235,7 +236,7 @@ public final class PoundEndpoint implements Endpoint {
    * session. Without the re-read, ssyncd would skip that update, because it throttles timestamp
    * updates, and the session would not be replicated again.
    */
-  private void rereadPoundSessionsAfterOperatorDeletion() {
+  private void resyncFromPoundAfterOperatorDeletesSessions() {
     if (source.reporting()) {
       source.resync();
     }
@@ -347,22 +348,22 @@ public final class PoundEndpoint implements Endpoint {
    *
    * <p>Always returns READY, because the background poller that runs this method requires a return
    * value. The real result depends on the current Raft role, and is available from {@link
-   * UnmappableSessionDetector#readiness}.
+   * PoundConfigSessionMismatchDetector#readiness}.
    */
-  private Readiness scanUnmappableSessions(TableView replicatedState) {
-    unmappableSessions.scanIfNeeded(replicatedState);
+  private Readiness scanForSessionsPoundWouldRefuse(TableView replicatedState) {
+    unmappableSessions.rescanIfPoundMayRefuseSessions(replicatedState);
     return Readiness.READY;
   }
 
   private Readiness checkPoundHealthAndConfiguration(TableView replicatedState) {
-    return monitor.checkReadiness().worseOf(checkPoundConfigurationIsKnown(replicatedState));
+    return monitor.checkReadiness().worseOf(notReadyIfRunningPoundConfigIsUnknown(replicatedState));
   }
 
   /**
    * Reports this member as not ready if the configuration of its Pound is unknown, because no
    * session can then be written to Pound.
    */
-  private Readiness checkPoundConfigurationIsKnown(TableView replicatedState) {
+  private Readiness notReadyIfRunningPoundConfigIsUnknown(TableView replicatedState) {
     Optional<Warning> unknown = link.farm().unprepared();
     if (unknown.isPresent()) {
       return Readiness.notReady(
@@ -376,7 +377,7 @@ public final class PoundEndpoint implements Endpoint {
 
   @Override
   public void setLeaderProxyConfigDigest(Optional<String> digest) {
-    unmappableSessions.setLeaderConfigDigest(digest);
+    unmappableSessions.setLeaderPoundConfigDigest(digest);
   }
 
   @Override

@@ -23,7 +23,7 @@ final class PoundFarmConfigCheck {
     PoundFarmConfigCheck found = new PoundFarmConfigCheck();
     configFilesByFarm.forEach(
         (farm, file) -> found.checkConfigFile(farm, file, poundctlByFarm.containsKey(farm)));
-    poundctlByFarm.forEach(found::checkPoundctl);
+    poundctlByFarm.forEach(found::warnIfPoundctlCannotRun);
     return found.warnings;
   }
 
@@ -66,7 +66,7 @@ final class PoundFarmConfigCheck {
     }
   }
 
-  private void checkPoundctl(String farm, PoundctlTool tool) {
+  private void warnIfPoundctlCannotRun(String farm, PoundctlTool tool) {
     ProgramFile.objection(tool.program())
         .ifPresent(
             why ->

@@ -53,7 +53,7 @@ final class PoundSessionSender {
    * after the written sessions have been verified, because the verification counts as part of the
    * write.
    */
-  void resetProgress() {
+  void markNoWriteInProgress() {
     remaining = -1;
   }
 
@@ -98,7 +98,7 @@ final class PoundSessionSender {
       throw new IOException(progress + ": " + e.getMessage(), e);
     } finally {
       if (!done) {
-        poundSessions.forgetPossiblyUnsentSessions(chunk);
+        poundSessions.undoMarkSent(chunk);
       }
     }
     buffer.clear();
@@ -109,7 +109,7 @@ final class PoundSessionSender {
     chunk.clear();
     if (order.routine() && sent < totalSessionCount) {
       pound.awaitTaken();
-      if (order.mayTargetBeServingClients()) {
+      if (order.mayProxyBeServingClients()) {
         TimeUnit.NANOSECONDS.sleep(System.nanoTime() - began);
       }
     }

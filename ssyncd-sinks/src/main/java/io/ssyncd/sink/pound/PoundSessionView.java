@@ -5,7 +5,7 @@ import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.Dump;
 import io.ssyncd.source.pound.Mirror;
 import io.ssyncd.source.pound.PoundTimestampConverter;
-import io.ssyncd.source.pound.SentSessions;
+import io.ssyncd.source.pound.SessionsWrittenSinceDump;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -14,15 +14,15 @@ import org.jspecify.annotations.Nullable;
  * The sessions that Pound is believed to hold. The view combines the last session dump, later
  * session events, and the sessions written since the dump, for which Pound sends no events. With
  * this view, most writes need no new dump, whose cost grows with the number of sessions. Only the
- * writing thread uses this class, except for {@link #updateFromDump}.
+ * writing thread uses this class, except for {@link #applyDumpAndReturnUnconfirmedWrites}.
  */
 final class PoundSessionView {
   private final Mirror mirror;
   private final PoundTimestampConverter time;
-  private final SentSessions written;
+  private final SessionsWrittenSinceDump written;
   private volatile @Nullable Dump dump;
 
-  PoundSessionView(Mirror mirror, SentSessions written, PoundTimestampConverter time) {
+  PoundSessionView(Mirror mirror, SessionsWrittenSinceDump written, PoundTimestampConverter time) {
     this.written = written;
     this.mirror = mirror;
     this.time = time;
@@ -35,7 +35,7 @@ final class PoundSessionView {
    *
    * @return the keys of the written sessions that are missing or outdated in the dump
    */
-  synchronized List<HttpKey> updateFromDump(Dump latestDump) {
+  synchronized List<HttpKey> applyDumpAndReturnUnconfirmedWrites(Dump latestDump) {
     Dump before = dump;
     if (before != null && latestDump.generation() <= before.generation()) {
       return List.of();
@@ -95,7 +95,7 @@ final class PoundSessionView {
   }
 
   /** Forgets sessions whose sending failed or has an unknown outcome. */
-  void forgetPossiblyUnsentSessions(List<HttpSession> sessions) {
+  void undoMarkSent(List<HttpSession> sessions) {
     sessions.forEach(session -> written.remove(session.key()));
   }
 }

@@ -126,7 +126,7 @@ public final class PoundSink implements SessionSink {
     this.promotionReadBack = new PromotionWriteVerifier(link, feed, this::applySessionDump);
     this.writer = new PoundSessionSender(feed, poundSessions, link.timestampConverter());
     this.catchUp = new CatchUpDumpScheduler(link, writeLock);
-    link.whenGone(lost::add);
+    link.whenGone(lost::queueForRewriteUnlessExpiredOnStandby);
   }
 
   /**
@@ -134,7 +134,9 @@ public final class PoundSink implements SessionSink {
    * the dump lacks are queued for the next write.
    */
   private void applySessionDump(Dump dump) {
-    poundSessions.updateFromDump(dump).forEach(lost::add);
+    poundSessions
+        .applyDumpAndReturnUnconfirmedWrites(dump)
+        .forEach(lost::queueForRewriteUnlessExpiredOnStandby);
   }
 
   @Override
@@ -171,7 +173,7 @@ public final class PoundSink implements SessionSink {
     try {
       return write(order, pound);
     } finally {
-      endWrite();
+      endWriteAndReleaseLock();
     }
   }
 
@@ -203,7 +205,7 @@ public final class PoundSink implements SessionSink {
         send(pound, wanted, order);
       }
     } finally {
-      endWrite();
+      endWriteAndReleaseLock();
     }
   }
 
@@ -214,8 +216,8 @@ public final class PoundSink implements SessionSink {
     return pound;
   }
 
-  private void endWrite() {
-    writer.resetProgress();
+  private void endWriteAndReleaseLock() {
+    writer.markNoWriteInProgress();
     writeLock.unlock();
   }
 
@@ -337,9 +339,9 @@ public final class PoundSink implements SessionSink {
       tally.applied(wanted.size());
       Dump last = pound.lastDump();
       if (!wanted.isEmpty() || !pound.isTelling() || last == null || !isSessionDumpRecent(last)) {
-        promotionReadBack.requestVerification(pound, wanted);
+        promotionReadBack.requestDumpToVerifyWrittenSessions(pound, wanted);
       }
-    } else if (order.mayTargetBeServingClients()) {
+    } else if (order.mayProxyBeServingClients()) {
       tally.applied(wanted.size());
     } else if (!wanted.isEmpty() && order.routine() && !link.isDumpDueToVerifyWrites()) {
       tally.applied(wanted.size());
@@ -391,9 +393,7 @@ public final class PoundSink implements SessionSink {
   private Dump reuseOrRequestSessionDump(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {
     Dump last = pound.settled();
-    if (order.mayTargetBeServingClients()
-        && last != null
-        && last.liveness() != Dump.Liveness.DEAF) {
+    if (order.mayProxyBeServingClients() && last != null && last.liveness() != Dump.Liveness.DEAF) {
       return last;
     }
     boolean sendingEvents = pound.isTelling();
@@ -410,7 +410,7 @@ public final class PoundSink implements SessionSink {
           "; ssyncd checks again in " + Math.max(1, pause.toSeconds()) + " s");
     }
     Dump now = failIfPoundSendsNoSessionEvents(pound.dump(!order.dryRun()));
-    if (order.routine() && !order.mayTargetBeServingClients() && !sendingEvents) {
+    if (order.routine() && !order.mayProxyBeServingClients() && !sendingEvents) {
       throw new FencedException(
           feed
               + ": writing sessions to Pound was skipped. Pound has sent no session events since an"
@@ -486,7 +486,7 @@ public final class PoundSink implements SessionSink {
   }
 
   /** Checks whether poundctl can currently be run, and updates the warning. */
-  void checkPoundctl() {
+  void checkThatPoundctlCanRun() {
     tool.ifPresent(PoundctlSessionLister::checkThatPoundctlCanRun);
   }
 

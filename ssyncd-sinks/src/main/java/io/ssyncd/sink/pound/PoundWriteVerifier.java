@@ -41,7 +41,7 @@ record PoundWriteVerifier(
     Long listed = listing == null ? null : listing.listedBackendIndex(wanted.key());
     boolean present = listed == null ? dumped != null : listed != PoundctlListing.NOT_LISTED;
     if (!present) {
-      reportMissing(wanted, listed != null, tally);
+      reportSessionMissingAfterWrite(wanted, listed != null, tally);
     } else if (dumped != null && !upToDate) {
       tally.mismatched(
           "after the write, Pound's copy of the session differs from the replicated one: "
@@ -57,7 +57,7 @@ record PoundWriteVerifier(
     }
   }
 
-  private void reportMissing(
+  private void reportSessionMissingAfterWrite(
       HttpSession wanted, boolean checkedWithPoundctl, ScopeReport.Tally tally) {
     boolean expired =
         config != null && config.refusal(wanted, nowMs).orElse(null) == Reason.EXPIRED;

@@ -58,7 +58,7 @@ final class PromotionWriteVerifier {
    * Requests a dump of Pound's sessions and returns immediately. When the dump arrives, a warning
    * is raised if it lacks any of the written sessions.
    */
-  void requestVerification(PoundConnection pound, List<HttpSession> written)
+  void requestDumpToVerifyWrittenSessions(PoundConnection pound, List<HttpSession> written)
       throws IOException, InterruptedException {
     missing = null;
     var unused =

@@ -1,6 +1,6 @@
 package io.ssyncd.sink.readiness;
 
-import io.ssyncd.source.nft.TableRules;
+import io.ssyncd.source.nft.NftTableRuleSummary;
 import java.io.IOException;
 import java.net.Inet6Address;
 import java.net.InetAddress;
@@ -26,7 +26,7 @@ public final class IpForwardingSettings {
    * Returns whether IP forwarding is disabled for the given IP version although the nftables rules
    * need it. The rules need forwarding if they use DNAT to send packets to backends on other hosts.
    */
-  public boolean isForwardingNeededButDisabled(TableRules rules, IpVersion family)
+  public boolean isForwardingNeededButDisabled(NftTableRuleSummary rules, IpVersion family)
       throws IOException {
     return (family == IpVersion.IPV6 ? rules.hasIpv6DnatRule() : rules.hasIpv4DnatRule())
         && !isEnabled(family)

@@ -130,7 +130,8 @@ public final class ReadinessPoller implements AutoCloseable {
       long pauseNanos = 0;
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
         long before = ProcessorTime.nanos();
-        boolean first = finishCheck(runCheck(beginCheck()));
+        boolean first =
+            finishCheckAndReturnWhetherFirst(runCheck(beginCheckAndGetReplicatedState()));
         // The pause before the next check grows with the CPU time of this check. Ignore the CPU
         // time of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
@@ -161,13 +162,13 @@ public final class ReadinessPoller implements AutoCloseable {
     return reported;
   }
 
-  private synchronized TableView beginCheck() {
+  private synchronized TableView beginCheckAndGetReplicatedState() {
     checking = true;
     return Objects.requireNonNull(table);
   }
 
   /** Stores the result of a check, and returns whether it was the first result. */
-  private synchronized boolean finishCheck(Readiness result) {
+  private synchronized boolean finishCheckAndReturnWhetherFirst(Readiness result) {
     boolean first = reported == null;
     if (first || lastWasProblem || !result.isProblem()) {
       reported = result;

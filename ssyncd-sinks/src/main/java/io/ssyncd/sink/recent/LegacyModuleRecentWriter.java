@@ -39,7 +39,7 @@ final class LegacyModuleRecentWriter extends StockModuleRecentWriter {
   }
 
   @Override
-  void sendAddCommands(PlannedEntry planned) throws IOException {
+  void sendAddCommands(RecentEntryToWrite planned) throws IOException {
     if (!preservesTimestamps(planned)) {
       super.sendAddCommands(planned);
       return;
@@ -51,12 +51,12 @@ final class LegacyModuleRecentWriter extends StockModuleRecentWriter {
   }
 
   @Override
-  public boolean preservesTimestamps(PlannedEntry planned) {
+  public boolean preservesTimestamps(RecentEntryToWrite planned) {
     return !planned.address().v6();
   }
 
   /** Writes one IPv4 entry, which must not exist in the table yet. */
-  void sendRestoreCommand(PlannedEntry planned) throws IOException {
+  void sendRestoreCommand(RecentEntryToWrite planned) throws IOException {
     buffer.clear();
     int first = Math.max(0, planned.entry().stamps() - MAX_STAMPS);
     PatchedModuleRecentWriter.appendLine(planned, first, moment, buffer);

@@ -31,7 +31,7 @@ final class PatchedModuleRecentWriter implements RecentEntryWriter {
   private final JiffiesMoment moment;
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(MAX_WRITE_BYTES);
   private final List<Integer> lineEndOffsets = new ArrayList<>();
-  private List<PlannedEntry> chunk = List.of();
+  private List<RecentEntryToWrite> chunk = List.of();
 
   PatchedModuleRecentWriter(TableFiles.Commands commands, JiffiesMoment moment) {
     this.commands = commands;
@@ -39,13 +39,14 @@ final class PatchedModuleRecentWriter implements RecentEntryWriter {
   }
 
   @Override
-  public int prepareNextBatch(List<PlannedEntry> entries, int from, int maxCount) {
+  public int prepareNextBatchAndReturnItsSize(
+      List<RecentEntryToWrite> entries, int from, int maxCount) {
     buffer.clear();
     lineEndOffsets.clear();
     int next = from;
     int end = (int) Math.min(entries.size(), (long) from + maxCount);
     while (next < end && buffer.remaining() >= MAX_LINE_BYTES) {
-      PlannedEntry planned = entries.get(next++);
+      RecentEntryToWrite planned = entries.get(next++);
       appendLine(planned, 0, moment, buffer);
       buffer.put((byte) '\n');
       lineEndOffsets.add(buffer.position());
@@ -60,7 +61,10 @@ final class PatchedModuleRecentWriter implements RecentEntryWriter {
    * firstTimestampIndex}.
    */
   static void appendLine(
-      PlannedEntry planned, int firstTimestampIndex, JiffiesMoment clockReference, ByteBuffer to) {
+      RecentEntryToWrite planned,
+      int firstTimestampIndex,
+      JiffiesMoment clockReference,
+      ByteBuffer to) {
     RecentEntry entry = planned.entry();
     to.put((byte) '*');
     planned.address().print(to);
@@ -73,7 +77,7 @@ final class PatchedModuleRecentWriter implements RecentEntryWriter {
   }
 
   @Override
-  public void flush(BiConsumer<PlannedEntry, String> failed) throws IOException {
+  public void flush(BiConsumer<RecentEntryToWrite, String> failed) throws IOException {
     int line = 0;
     while (line < chunk.size()) {
       int begin = line == 0 ? 0 : lineEndOffsets.get(line - 1);
@@ -100,7 +104,7 @@ final class PatchedModuleRecentWriter implements RecentEntryWriter {
   }
 
   @Override
-  public boolean preservesTimestamps(PlannedEntry planned) {
+  public boolean preservesTimestamps(RecentEntryToWrite planned) {
     return true;
   }
 }

@@ -33,7 +33,7 @@ public final class RecentEndpoint implements Endpoint {
   private final RecentSink sink;
   private final JiffiesWatch watch;
   private final KernelTables tables;
-  private final RecentReadiness check;
+  private final RecentTableReadinessCheck check;
   private final ReadinessPoller readiness;
 
   /** Creates an endpoint for the xt_recent tables of the running kernel. */
@@ -46,7 +46,7 @@ public final class RecentEndpoint implements Endpoint {
     this.tables = tables;
     this.source = new RecentSource(tables);
     this.check =
-        new RecentReadiness(
+        new RecentTableReadinessCheck(
             tables, new IpForwardingSettings(Path.of("/proc/sys/net")), System::nanoTime);
     this.sink = new RecentSink(tables, check::forgetRemovedTables);
     this.readiness = new ReadinessPoller("the xt_recent tables", ReadinessPoller.INTERVAL, check);
@@ -81,7 +81,7 @@ public final class RecentEndpoint implements Endpoint {
 
   @Override
   public Map<String, Boolean> optionalHostFeatures() {
-    return check.presenceOfIpForwardingAndNatRules();
+    return check.routingFeaturePresenceByDescription();
   }
 
   @Override

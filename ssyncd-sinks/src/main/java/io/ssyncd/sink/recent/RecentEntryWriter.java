@@ -14,7 +14,7 @@ interface RecentEntryWriter {
    * @param maxCount the maximum batch size
    * @return the size of the prepared batch, at least one
    */
-  int prepareNextBatch(List<PlannedEntry> entries, int from, int maxCount);
+  int prepareNextBatchAndReturnItsSize(List<RecentEntryToWrite> entries, int from, int maxCount);
 
   /**
    * Writes the prepared batch.
@@ -22,8 +22,8 @@ interface RecentEntryWriter {
    * @param onEntryRejected receives each entry that the kernel rejected, with the error message
    * @throws IOException if no further writes are possible
    */
-  void flush(BiConsumer<PlannedEntry, String> onEntryRejected) throws IOException;
+  void flush(BiConsumer<RecentEntryToWrite, String> onEntryRejected) throws IOException;
 
   /** Returns whether this writer preserves the entry's timestamps, hit count and TTL. */
-  boolean preservesTimestamps(PlannedEntry planned);
+  boolean preservesTimestamps(RecentEntryToWrite planned);
 }

@@ -31,7 +31,7 @@ final class RecentFarmRoutingCheck implements AutoCloseable {
    * or MASQUERADE rule. The map's keys describe the features. Members compare their maps to find a
    * feature that one host lacks; see {@link io.ssyncd.node.Endpoint#optionalHostFeatures}.
    */
-  Map<String, Boolean> detectIpForwardingAndNatRules() throws IOException {
+  Map<String, Boolean> detectRoutingFeaturePresence() throws IOException {
     Map<String, Boolean> parts = new HashMap<>();
     parts.put(
         "IPv4 forwarding (net.ipv4.ip_forward)",

@@ -49,7 +49,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   private final KernelTables tables;
   private final RecentWriteFormatDetector formatDetector;
   private final ScopeWarnings warnings = new ScopeWarnings(Kind.RECENT);
-  private final RecentWarningChecker warningChecker;
+  private final RecentTableWarningRechecker warningChecker;
   private final RecentRowExpiryScheduler removals;
   private final EmptiedRecentTableDetector emptied;
   private final RecentTableEraser eraser;
@@ -67,7 +67,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     this.onClear = onClear;
     this.tables = tables;
     this.formatDetector = new RecentWriteFormatDetector(tables);
-    this.warningChecker = new RecentWarningChecker(tables);
+    this.warningChecker = new RecentTableWarningRechecker(tables);
     this.removals = new RecentRowExpiryScheduler(tables);
     this.emptied = new EmptiedRecentTableDetector(tables);
     this.eraser = new RecentTableEraser(tables);
@@ -221,18 +221,19 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     order.scopes().stream()
         .filter(scope -> scope.kind() == Kind.RECENT)
         .forEach(scope -> names.add(scope.name()));
-    if (order.routine() || order.mayTargetBeServingClients()) {
+    if (order.routine() || order.mayProxyBeServingClients()) {
       // Also write the farm's other tables, of which there is one per backend. A client that
       // changed its backend may still have a row in the old backend's table, and iptables could
       // match that row first.
       Set<String> farms =
           names.stream()
-              .flatMap(name -> RecentFarmClientIndex.farmKeyFromTableName(name).stream())
+              .flatMap(
+                  name -> NewestEntryPerClientIndex.tableNameWithoutFirewallMark(name).stream())
               .collect(Collectors.toSet());
       existingTables.stream()
           .filter(
               name ->
-                  RecentFarmClientIndex.farmKeyFromTableName(name)
+                  NewestEntryPerClientIndex.tableNameWithoutFirewallMark(name)
                       .filter(farms::contains)
                       .isPresent())
           .forEach(names::add);

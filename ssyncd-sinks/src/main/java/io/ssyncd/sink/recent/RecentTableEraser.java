@@ -108,14 +108,15 @@ final class RecentTableEraser {
           runLocked(
                   tableAddresses.getKey(),
                   failures,
-                  (table, to) -> remove(table, to, tableAddresses.getValue()))
+                  (table, to) -> deleteAddressesFromTable(table, to, tableAddresses.getValue()))
               .orElse(0);
     }
     failures.throwIfAny();
     return deletedCount;
   }
 
-  private int remove(KernelTable table, TableFiles.Commands commands, List<RecentAddress> addresses)
+  private int deleteAddressesFromTable(
+      KernelTable table, TableFiles.Commands commands, List<RecentAddress> addresses)
       throws IOException {
     int deletedCount = 0;
     Map<RecentAddress, RecentRow> rows = tables.read(table.name());

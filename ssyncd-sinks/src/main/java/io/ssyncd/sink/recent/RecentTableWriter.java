@@ -35,7 +35,7 @@ final class RecentTableWriter {
    * The entries that the kernel rejected, with the error. An identity map avoids hashing all
    * timestamps of each entry.
    */
-  private final Map<PlannedEntry, String> failed = new IdentityHashMap<>();
+  private final Map<RecentEntryToWrite, String> failed = new IdentityHashMap<>();
 
   private int truncatedCount;
   private int done;
@@ -59,16 +59,16 @@ final class RecentTableWriter {
    * @param tally counts the entries that were applied, mismatched, or refused because the table
    *     disappeared
    */
-  void run(WriteOrder.Fence abortCheck, ScopeReport.Tally tally)
+  void writeAndVerifyPlannedEntries(WriteOrder.Fence abortCheck, ScopeReport.Tally tally)
       throws IOException, InterruptedException, FencedException {
     plan.entriesWrittenBeforeDaemonRestart().forEach(this::scheduleExpiryOfRowWrittenBeforeRestart);
     plan.upToDateRows().forEach(table::inPlace);
-    if (plan.entriesToWrite().isEmpty() && plan.obsoleteRows().isEmpty()) {
+    if (plan.entriesToWrite().isEmpty() && plan.obsoleteRowsToRemove().isEmpty()) {
       return;
     }
     try {
       sendPlannedCommands(abortCheck);
-      verify(plan.entriesToWrite(), tally);
+      rereadTableAndVerifyWrites(plan.entriesToWrite(), tally);
     } catch (FencedException | InterruptedException | ClosedByInterruptException e) {
       rememberRowsWrittenBeforeAbort(e);
       throw e;
@@ -78,7 +78,7 @@ final class RecentTableWriter {
     }
   }
 
-  private void scheduleExpiryOfRowWrittenBeforeRestart(PlannedEntry planned) {
+  private void scheduleExpiryOfRowWrittenBeforeRestart(RecentEntryToWrite planned) {
     if (planned.existingRow() != null) {
       removals.trackWrittenRow(table, planned.existingRow(), planned.entry());
     }
@@ -91,7 +91,7 @@ final class RecentTableWriter {
   private void rememberRowsWrittenBeforeAbort(Exception abortCause) {
     boolean unused = Thread.interrupted();
     try {
-      verify(
+      rereadTableAndVerifyWrites(
           plan.entriesToWrite().subList(0, done), new ScopeReport.Tally(Scope.table(table.name())));
     } catch (IOException e) {
       abortCause.addSuppressed(e);
@@ -104,8 +104,8 @@ final class RecentTableWriter {
       StockModuleRecentWriter stock =
           new StockModuleRecentWriter(commands, context.policy().hits());
       RecentEntryWriter writer = selectWriter(commands, stock);
-      List<PlannedEntry> writes = plan.entriesToWrite();
-      for (RecentAddress address : plan.obsoleteRows()) {
+      List<RecentEntryToWrite> writes = plan.entriesToWrite();
+      for (RecentAddress address : plan.obsoleteRowsToRemove()) {
         stock.remove(address);
         table.removed(address);
       }
@@ -113,7 +113,8 @@ final class RecentTableWriter {
       while (done < writes.size()) {
         checkNotCancelled(abortCheck);
         int count =
-            writer.prepareNextBatch(writes, done, evictor.makeSpaceForNextBatch(writes, done));
+            writer.prepareNextBatchAndReturnItsSize(
+                writes, done, evictor.evictRowIfNeededAndGetMaxBatchSize(writes, done));
         writer.flush(failed::put);
         done += count;
       }
@@ -148,12 +149,13 @@ final class RecentTableWriter {
     }
   }
 
-  private void verify(List<PlannedEntry> writes, ScopeReport.Tally tally) throws IOException {
+  private void rereadTableAndVerifyWrites(List<RecentEntryToWrite> writes, ScopeReport.Tally tally)
+      throws IOException {
     Map<RecentAddress, RecentRow> rows = tables.read(table.name());
-    for (PlannedEntry planned : writes) {
+    for (RecentEntryToWrite planned : writes) {
       String refusal = failed.get(planned);
       RecentRow row = rows.get(planned.address());
-      RecentWriteVerifier.RowVerificationResult verified =
+      RecentTableWriteVerifier.RowVerificationResult verified =
           row == null ? null : verifyRow(planned, row);
       if (refusal != null) {
         tally.mismatched(planned.address() + ": the kernel refused the entry: " + refusal);
@@ -178,7 +180,7 @@ final class RecentTableWriter {
     }
   }
 
-  private void cacheWrittenRow(PlannedEntry planned, RecentRow row) {
+  private void cacheWrittenRow(RecentEntryToWrite planned, RecentRow row) {
     if (preservesTimestamps(planned)) {
       table.written(row, planned.entry());
     } else {
@@ -186,19 +188,19 @@ final class RecentTableWriter {
     }
   }
 
-  private boolean preservesTimestamps(PlannedEntry planned) {
+  private boolean preservesTimestamps(RecentEntryToWrite planned) {
     return context.moment() != null
         && (context.writeFormat() == RecentWriteFormat.RESTORE
             || (context.writeFormat() == RecentWriteFormat.LEGACY && !planned.address().v6()));
   }
 
-  private RecentWriteVerifier.@Nullable RowVerificationResult verifyRow(
-      PlannedEntry planned, RecentRow row) {
+  private RecentTableWriteVerifier.@Nullable RowVerificationResult verifyRow(
+      RecentEntryToWrite planned, RecentRow row) {
     JiffiesMoment moment = context.moment();
     RecentEntry entry = planned.entry();
     return preservesTimestamps(planned) && moment != null
-        ? RecentWriteVerifier.verifyRowWrittenWithOriginalTimes(entry, row, moment)
-        : RecentWriteVerifier.verifyRowWrittenWithCurrentTime(
+        ? RecentTableWriteVerifier.verifyRowHasReplicatedTimestamps(entry, row, moment)
+        : RecentTableWriteVerifier.verifyRowGainedNewerTimestamp(
             planned.existingRow(),
             row,
             StockModuleRecentWriter.countAddCommandsToSend(planned, context.policy().hits()),
@@ -228,7 +230,8 @@ final class RecentTableWriter {
      * @return the maximum size of the batch: 1 while planned evictions remain, and unlimited
      *     afterwards
      */
-    int makeSpaceForNextBatch(List<PlannedEntry> writes, int nextEntryIndex) throws IOException {
+    int evictRowIfNeededAndGetMaxBatchSize(List<RecentEntryToWrite> writes, int nextEntryIndex)
+        throws IOException {
       if (nextEviction == plan.rowsToEvict().size()) {
         return Integer.MAX_VALUE;
       }

@@ -38,7 +38,7 @@ final class RecentWriteExecutor {
   private final RecentWriteFormatDetector formatDetector;
   private final RecentRowExpiryScheduler removals;
   private final ScopeWarnings warnings;
-  private final RecentFarmClientIndex farmClients;
+  private final NewestEntryPerClientIndex farmClients;
   private final XtRecentModule module;
 
   /**
@@ -58,7 +58,7 @@ final class RecentWriteExecutor {
     this.formatDetector = formatDetector;
     this.removals = removals;
     this.warnings = warnings;
-    this.farmClients = RecentFarmClientIndex.of(order.table());
+    this.farmClients = NewestEntryPerClientIndex.of(order.table());
     this.module = tables.module();
   }
 
@@ -112,20 +112,20 @@ final class RecentWriteExecutor {
   private ScopeReport writeWithRetry(KernelTable table)
       throws IOException, InterruptedException, FencedException {
     try {
-      return write(table);
+      return writeReplicatedEntriesToTable(table);
     } catch (NoSuchFileException | ClosedByInterruptException e) {
       throw e;
     } catch (IOException e) {
       log.warn(
           "Cannot write to the xt_recent table {}. Retrying once: {}", table.name(), e.toString());
-      return write(table);
+      return writeReplicatedEntriesToTable(table);
     }
   }
 
-  private ScopeReport write(KernelTable table)
+  private ScopeReport writeReplicatedEntriesToTable(KernelTable table)
       throws IOException, InterruptedException, FencedException {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table(table.name()));
-    boolean authoritative = refreshAndCheckIfDeletionsAreReplicated(table);
+    boolean authoritative = revalidateCacheAndCheckIfDeletionsReplicate(table);
     // Read the replicated entries under the table's lock, so that an entry whose deletion was just
     // replicated is not written back.
     List<RecentEntry> entries = toRecentEntries(order.table().records(Scope.table(table.name())));
@@ -133,7 +133,8 @@ final class RecentWriteExecutor {
     if (!authoritative && !order.dryRun()) {
       table.retain(rows.keySet());
     }
-    RecentReportAnnotator notes = new RecentReportAnnotator(module, table.name(), tally);
+    RecentTableWriteReportNotes notes =
+        new RecentTableWriteReportNotes(module, table.name(), tally);
     JiffiesMoment moment = null;
     try {
       moment = entries.isEmpty() && rows.isEmpty() ? null : tables.clock().moment();
@@ -161,16 +162,17 @@ final class RecentWriteExecutor {
             tables.nowMs());
     RecentWritePlan plan = RecentWritePlan.compute(entries, rows, context);
     notes
-        .reportExceededModuleLimits(entries)
+        .noteExceededLimitsAndGetTableSizeWarning(entries)
         .ifPresent(text -> warnings.warn(WarningCatalogue.TABLE_LIMIT.code(), table.name(), text));
     notes.addNotesOnIncompleteRestore(plan, context);
     addPlannedCountsToReport(plan, table.name(), context.capacity(), tally);
     if (order.dryRun()) {
       tally.applied(plan.entriesToWrite().size());
-      RecentDryRunReporter.reportPlannedActions(plan, context.moment(), tally);
+      RecentTableDryRunReporter.reportPlannedActions(plan, context.moment(), tally);
     } else {
-      new RecentTableWriter(tables, table, plan, context, removals).run(order.fence(), tally);
-      startReplicatingRowDeletionsIfLeader(table);
+      new RecentTableWriter(tables, table, plan, context, removals)
+          .writeAndVerifyPlannedEntries(order.fence(), tally);
+      startReplicatingKernelDeletionsIfLeader(table);
       notes.addNoteOnScheduledRowRemovals(
           removals.countRowsAwaitingRemoval(table), context.policy());
     }
@@ -183,7 +185,8 @@ final class RecentWriteExecutor {
    *
    * <p>First discards the table's cached rows if the kernel has re-created the table.
    */
-  private boolean refreshAndCheckIfDeletionsAreReplicated(KernelTable table) throws IOException {
+  private boolean revalidateCacheAndCheckIfDeletionsReplicate(KernelTable table)
+      throws IOException {
     if (!order.dryRun() && table.isAnew(tables.files())) {
       table.cleared();
     }
@@ -195,7 +198,7 @@ final class RecentWriteExecutor {
    * Until the end of the Raft term, a row that disappears from the kernel table is then also
    * deleted from the replicated state. Does nothing after a follower's write.
    */
-  private void startReplicatingRowDeletionsIfLeader(KernelTable table) {
+  private void startReplicatingKernelDeletionsIfLeader(KernelTable table) {
     if (!order.routine() && !order.fence().equals(WriteOrder.Fence.NONE)) {
       table.truthFor(order.fence());
     }
@@ -205,8 +208,8 @@ final class RecentWriteExecutor {
       RecentWritePlan plan, String table, int capacity, ScopeReport.Tally tally) {
     tally
         .unchanged(plan.upToDateEntryCount())
-        .removed(plan.evictedUnreplicatedRowCount() + plan.obsoleteRows().size())
-        .extra(plan.keptUnreplicatedRows().size())
+        .removed(plan.evictedUnreplicatedRowCount() + plan.obsoleteRowsToRemove().size())
+        .extra(plan.localOnlyRowsToKeep().size())
         .refused(
             Reason.EXPIRED,
             plan.expiredEntryCount(),

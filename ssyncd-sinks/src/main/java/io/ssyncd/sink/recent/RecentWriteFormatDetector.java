@@ -65,7 +65,7 @@ final class RecentWriteFormatDetector {
     if (known != null || dryRun) {
       return known == null ? RecentWriteFormat.STOCK : known;
     }
-    PlannedEntry sample = pickProbeEntry(entries, rows, module.room());
+    RecentEntryToWrite sample = pickEntryForTestWrite(entries, rows, module.room());
     if (sample == null) {
       return RecentWriteFormat.STOCK;
     }
@@ -81,7 +81,7 @@ final class RecentWriteFormatDetector {
    * which commands the kernel module supports. Returns null if there is no such entry or the table
    * is full.
    */
-  private static @Nullable PlannedEntry pickProbeEntry(
+  private static @Nullable RecentEntryToWrite pickEntryForTestWrite(
       List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, int capacity) {
     if (rows.size() >= capacity) {
       return null;
@@ -89,7 +89,7 @@ final class RecentWriteFormatDetector {
     for (RecentEntry entry : entries) {
       RecentAddress address = RecentAddress.of(entry.key().address());
       if (!address.v6() && !rows.containsKey(address)) {
-        return new PlannedEntry(entry, address, null);
+        return new RecentEntryToWrite(entry, address, null);
       }
     }
     return null;
@@ -97,7 +97,7 @@ final class RecentWriteFormatDetector {
 
   private RecentWriteFormat probeSupportForLegacyRestoreCommand(
       KernelTable table,
-      PlannedEntry sample,
+      RecentEntryToWrite sample,
       Map<RecentAddress, RecentRow> rows,
       JiffiesMoment moment)
       throws IOException {
@@ -115,7 +115,8 @@ final class RecentWriteFormatDetector {
     }
     RecentRow row = tables.read(table.name()).get(sample.address());
     if (row == null
-        || RecentWriteVerifier.verifyRowWrittenWithOriginalTimes(sample.entry(), row, moment).row()
+        || RecentTableWriteVerifier.verifyRowHasReplicatedTimestamps(sample.entry(), row, moment)
+                .row()
             == null) {
       return RecentWriteFormat.STOCK;
     }

@@ -24,10 +24,10 @@ import org.jspecify.annotations.Nullable;
  * row is among the oldest, as the kernel itself would do.
  */
 final class RecentWritePlan {
-  private final List<PlannedEntry> writes = new ArrayList<>();
+  private final List<RecentEntryToWrite> writes = new ArrayList<>();
   private final List<RecentAddress> evictions = new ArrayList<>();
   private final List<RecentAddress> stale = new ArrayList<>();
-  private final List<PlannedEntry> adopted = new ArrayList<>();
+  private final List<RecentEntryToWrite> adopted = new ArrayList<>();
   private final List<RecentRow> inPlace = new ArrayList<>();
   private long unchanged;
   private long expired;
@@ -42,7 +42,7 @@ final class RecentWritePlan {
   private RecentWritePlan() {}
 
   /** Returns the entries to write, oldest first. */
-  List<PlannedEntry> entriesToWrite() {
+  List<RecentEntryToWrite> entriesToWrite() {
     return writes;
   }
 
@@ -63,7 +63,7 @@ final class RecentWritePlan {
    * kernel gives a written row the current time. The iptables rules would then keep matching the
    * row.
    */
-  List<RecentAddress> obsoleteRows() {
+  List<RecentAddress> obsoleteRowsToRemove() {
     return stale;
   }
 
@@ -71,7 +71,7 @@ final class RecentWritePlan {
    * Returns the entries whose kernel rows are up to date, but were written before this daemon
    * restarted. This process does not have those rows in its cache of written rows yet.
    */
-  List<PlannedEntry> entriesWrittenBeforeDaemonRestart() {
+  List<RecentEntryToWrite> entriesWrittenBeforeDaemonRestart() {
     return adopted;
   }
 
@@ -132,7 +132,7 @@ final class RecentWritePlan {
   }
 
   /** Returns the rows that are not in the replicated state but are kept. */
-  List<RecentAddress> keptUnreplicatedRows() {
+  List<RecentAddress> localOnlyRowsToKeep() {
     return extras;
   }
 
@@ -220,7 +220,7 @@ final class RecentWritePlan {
     for (RecentEntry entry : entries) {
       RecentAddress address = RecentAddress.of(entry.key().address());
       RecentRow row = unknown.remove(address);
-      plan.addCandidate(entry, address, row, context, candidates);
+      plan.addEntryAsCandidateForTableSlot(entry, address, row, context, candidates);
     }
     for (RecentRow row : unknown.values()) {
       if (context.untouched().test(row)
@@ -264,7 +264,7 @@ final class RecentWritePlan {
       @Nullable RecentEntry entry,
       RowStatus status) {}
 
-  private void addCandidate(
+  private void addEntryAsCandidateForTableSlot(
       RecentEntry entry,
       RecentAddress address,
       @Nullable RecentRow row,
@@ -356,15 +356,15 @@ final class RecentWritePlan {
     for (int i = 0; i < candidates.size(); i++) {
       TableSlotCandidate candidate = candidates.get(i);
       if (i < excess) {
-        dropCandidateThatDoesNotFit(candidate);
+        skipOrEvictBecauseTableIsFull(candidate);
       } else {
-        assignTableSlotTo(candidate, context);
+        planToKeepOrWriteRow(candidate, context);
       }
     }
     writes.sort(Comparator.comparingLong(planned -> planned.entry().lastSeenMs()));
   }
 
-  private void dropCandidateThatDoesNotFit(TableSlotCandidate candidate) {
+  private void skipOrEvictBecauseTableIsFull(TableSlotCandidate candidate) {
     if (candidate.status() == RowStatus.EXTRA) {
       removed++;
     } else if (candidate.status() != RowStatus.SKIPPED) {
@@ -375,7 +375,7 @@ final class RecentWritePlan {
     }
   }
 
-  private void assignTableSlotTo(TableSlotCandidate candidate, PlanContext context) {
+  private void planToKeepOrWriteRow(TableSlotCandidate candidate, PlanContext context) {
     RecentEntry entry = candidate.entry();
     switch (candidate.status()) {
       case EXTRA -> extras.add(candidate.address());
@@ -386,7 +386,7 @@ final class RecentWritePlan {
             && row != null
             && context.writeFormat() == RecentWriteFormat.STOCK
             && context.wasWrittenBeforeDaemonRestart(row)) {
-          adopted.add(new PlannedEntry(entry, candidate.address(), row));
+          adopted.add(new RecentEntryToWrite(entry, candidate.address(), row));
         } else if (row != null && !context.wasWrittenBeforeDaemonRestart(row)) {
           inPlace.add(row);
         }
@@ -397,7 +397,7 @@ final class RecentWritePlan {
       }
       case MISSING, TIMESTAMP_DIFFERS -> {
         if (entry != null) {
-          writes.add(new PlannedEntry(entry, candidate.address(), candidate.row()));
+          writes.add(new RecentEntryToWrite(entry, candidate.address(), candidate.row()));
         }
       }
     }

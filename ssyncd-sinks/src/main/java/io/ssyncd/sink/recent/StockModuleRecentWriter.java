@@ -24,7 +24,7 @@ class StockModuleRecentWriter implements RecentEntryWriter {
   private final TableFiles.Commands commands;
   private final TablePolicy.Hits hits;
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(RecentAddress.MAX_TEXT_BYTES + 2);
-  private List<PlannedEntry> chunk = List.of();
+  private List<RecentEntryToWrite> chunk = List.of();
 
   StockModuleRecentWriter(TableFiles.Commands commands, TablePolicy.Hits hits) {
     this.commands = commands;
@@ -32,14 +32,15 @@ class StockModuleRecentWriter implements RecentEntryWriter {
   }
 
   @Override
-  public int prepareNextBatch(List<PlannedEntry> entries, int from, int maxCount) {
+  public int prepareNextBatchAndReturnItsSize(
+      List<RecentEntryToWrite> entries, int from, int maxCount) {
     chunk = entries.subList(from, Math.min(entries.size(), from + Math.min(CHUNK_SIZE, maxCount)));
     return chunk.size();
   }
 
   @Override
-  public void flush(BiConsumer<PlannedEntry, String> failed) throws IOException {
-    for (PlannedEntry planned : chunk) {
+  public void flush(BiConsumer<RecentEntryToWrite, String> failed) throws IOException {
+    for (RecentEntryToWrite planned : chunk) {
       try {
         sendAddCommands(planned);
       } catch (ClosedChannelException e) {
@@ -51,11 +52,11 @@ class StockModuleRecentWriter implements RecentEntryWriter {
   }
 
   @Override
-  public boolean preservesTimestamps(PlannedEntry planned) {
+  public boolean preservesTimestamps(RecentEntryToWrite planned) {
     return false;
   }
 
-  void sendAddCommands(PlannedEntry planned) throws IOException {
+  void sendAddCommands(RecentEntryToWrite planned) throws IOException {
     for (int i = countAddCommandsToSend(planned, hits); i > 0; i--) {
       sendCommand('+', planned.address());
     }
@@ -71,7 +72,7 @@ class StockModuleRecentWriter implements RecentEntryWriter {
    * (packet). The policy {@code PRESENCE} sends one command. Otherwise one is sent for each hit
    * that the kernel row lacks, and at least one.
    */
-  static int countAddCommandsToSend(PlannedEntry planned, TablePolicy.Hits hitPolicy) {
+  static int countAddCommandsToSend(RecentEntryToWrite planned, TablePolicy.Hits hitPolicy) {
     if (hitPolicy == TablePolicy.Hits.PRESENCE) {
       return 1;
     }

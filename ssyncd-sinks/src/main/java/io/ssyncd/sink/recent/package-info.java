@@ -2,8 +2,9 @@
  * Writes replicated entries into the kernel's xt_recent tables, using the commands that the loaded
  * module supports. Start with {@link RecentSink}. {@code RecentWriteExecutor} processes the tables
  * of one write request. {@code RecentWritePlan} decides what to write and what to evict, {@code
- * RecentTableWriter} executes the plan with one of three writers, and {@code RecentWriteVerifier}
- * verifies the rows. {@code RecentTableEraser} deletes rows at an operator's request.
+ * RecentTableWriter} executes the plan with one of three writers, and {@code
+ * RecentTableWriteVerifier} verifies the rows. {@code RecentTableEraser} deletes rows at an
+ * operator's request.
  *
  * <p>Pending expiries are derived from the rows that this member wrote, so a second write does not
  * extend them. After a restart, the daemon treats rows with a ttl of 0 as its own, because packets

@@ -14,8 +14,8 @@ import io.ssyncd.source.nft.HostMaps;
 import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.testkit.InMemoryIntake;
 import io.ssyncd.testkit.NetworkNamespace;
-import io.ssyncd.testkit.TableIntake;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -39,7 +39,7 @@ class NftEndpointTest {
           new MapGlobs(List.of(MAP.name())), Duration.ofMillis(50), 10, false, Map.of(), Map.of());
   private static final String CLIENT = "10.9.0.1";
 
-  private final TableIntake cluster = new TableIntake();
+  private final InMemoryIntake cluster = new InMemoryIntake();
   private NetworkNamespace leader;
   private NetworkNamespace follower;
   private NftEndpoint leaderEndpoint;

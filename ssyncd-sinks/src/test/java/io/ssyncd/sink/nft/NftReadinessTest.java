@@ -21,8 +21,8 @@ import io.ssyncd.source.nft.NftConfig.RecentTables;
 import io.ssyncd.source.nft.NftEntry;
 import io.ssyncd.source.nft.NftMaps;
 import io.ssyncd.source.recent.ProcTables;
+import io.ssyncd.testkit.InMemoryIntake;
 import io.ssyncd.testkit.NetworkNamespace;
-import io.ssyncd.testkit.TableIntake;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -43,7 +43,7 @@ class NftReadinessTest {
       Path.of("../deploy/examples/nftables-farm.nft").toAbsolutePath().toString();
   private static final String CLIENTS4 = "inet shop clients4";
 
-  private final TableIntake cluster = new TableIntake();
+  private final InMemoryIntake cluster = new InMemoryIntake();
   private NetworkNamespace host;
   private NftReadiness check;
 
@@ -103,7 +103,7 @@ class NftReadinessTest {
               NftSinkFixture.mark(0x200),
               600_000,
               System.currentTimeMillis());
-      cluster.apply(new Mutation.Put(entry.toRecord()));
+      cluster.applyAsIfCommittedByAnotherMember(new Mutation.Put(entry.toRecord()));
     }
   }
 
@@ -175,16 +175,16 @@ class NftReadinessTest {
     };
     for (String[] change : changes) {
       assertThat(readiness()).isEqualTo(Readiness.READY);
-      assertThat(check.whichNatAndMapRulesExist()).containsEntry(change[1], true);
+      assertThat(check.rulePresenceByDescription()).containsEntry(change[1], true);
       host.run("nft", change[0]);
       assertThat(readiness()).as(change[0]).isEqualTo(Readiness.READY);
-      assertThat(check.whichNatAndMapRulesExist()).containsEntry(change[1], false);
+      assertThat(check.rulePresenceByDescription()).containsEntry(change[1], false);
       host.run("nft", "-f", RULES);
     }
   }
 
   @Test
-  void missingMapIsAFaultOnlyIfConfiguredByNameOrReplicated() throws Exception {
+  void missingMapMatchedByGlobIsAFaultOnlyIfItHasReplicatedElements() throws Exception {
     configure(Map.of(), "inet shop clients*", "ip later *");
     assertThat(readiness()).isEqualTo(Readiness.READY);
     replicateElements("ip other farm", FieldType.IPV4_ADDR, 1);

@@ -16,7 +16,7 @@ import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftConfig.RecentTables;
 import io.ssyncd.source.nft.NftEntry;
-import io.ssyncd.testkit.TableIntake;
+import io.ssyncd.testkit.InMemoryIntake;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -37,7 +37,7 @@ abstract class NftSinkFixture {
   static final long TIMEOUT_MS = 120_000;
   static final FieldTypes MARK = new FieldTypes(List.of(FieldType.MARK));
 
-  final TableIntake cluster = new TableIntake();
+  final InMemoryIntake cluster = new InMemoryIntake();
   final FakeNftMaps kernel = new FakeNftMaps();
   final Set<Bytes> seen = new HashSet<>();
   Predicate<Bytes> isSeen = seen::contains;
@@ -91,17 +91,19 @@ abstract class NftSinkFixture {
 
   /** Adds an element that expires in {@code remainingMs} milliseconds to the replicated state. */
   void replicateElement(String address, int mark, long remainingMs) throws Exception {
-    cluster.apply(new Mutation.Put(nftEntry(address, mark, remainingMs).toRecord()));
+    cluster.applyAsIfCommittedByAnotherMember(
+        new Mutation.Put(nftEntry(address, mark, remainingMs).toRecord()));
   }
 
   /** Deletes the client's element from the replicated state. */
   void deleteReplicatedElement(String address) throws Exception {
-    cluster.apply(new Mutation.Delete(nftEntry(address, 0, 0).toRecord().key()));
+    cluster.applyAsIfCommittedByAnotherMember(
+        new Mutation.Delete(nftEntry(address, 0, 0).toRecord().key()));
   }
 
   /** Adds an xt_recent entry, last seen {@code agoMs} milliseconds ago, to the replicated state. */
   void replicateRecentEntry(String table, String address, long agoMs) throws Exception {
-    cluster.apply(
+    cluster.applyAsIfCommittedByAnotherMember(
         new Mutation.Put(new RecentEntry(new RecentKey(table, address(address)), 64, now - agoMs)));
   }
 

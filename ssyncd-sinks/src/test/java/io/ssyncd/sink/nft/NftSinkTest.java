@@ -82,7 +82,7 @@ class NftSinkTest extends NftSinkFixture {
     Mutation deletion = new Mutation.Delete(nftEntry("10.0.0.1", 0, 0).toRecord().key());
     isSeen =
         key -> {
-          cluster.apply(deletion);
+          cluster.applyAsIfCommittedByAnotherMember(deletion);
           return false;
         };
 
@@ -221,7 +221,7 @@ class NftSinkTest extends NftSinkFixture {
   @Test
   void refusesRecordEncodedByNewerRelease() throws Exception {
     OpaqueRecord record = nftEntry("10.0.0.1", 0x200, 60_000).toRecord();
-    cluster.apply(
+    cluster.applyAsIfCommittedByAnotherMember(
         new Mutation.Put(new OpaqueRecord(record.key(), record.usedMs(), Bytes.of((byte) 2))));
     assertThat(write().examples())
         .singleElement()
@@ -257,7 +257,7 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void clearCommandDeletesElementThatKernelOmitsFromSeveralListings() throws Exception {
+  void clearCommandDeletesElementEvenIfFirstMapDumpsOmitIt() throws Exception {
     kernel.liveElements(CLIENTS).putAll(elementsCreatedByPacket("10.0.0.1", 0x200, 10_000));
     kernel.liveElements(CLIENTS).putAll(elementsCreatedByPacket("10.0.0.2", 0x200, 10_000));
     Bytes hidden = kernelElement("10.0.0.2").key();

@@ -18,8 +18,8 @@ import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftEntry;
 import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.testkit.InMemoryIntake;
 import io.ssyncd.testkit.NetworkNamespace;
-import io.ssyncd.testkit.TableIntake;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -43,7 +43,7 @@ import org.junit.jupiter.api.Test;
 class RealMapsTest {
   private static final long TIMEOUT_MS = 120_000;
 
-  private final TableIntake cluster = new TableIntake();
+  private final InMemoryIntake cluster = new InMemoryIntake();
   private final long seed = System.nanoTime();
   private final Random random = new Random(seed);
   private NetworkNamespace host;
@@ -109,7 +109,7 @@ class RealMapsTest {
             number(mark),
             TIMEOUT_MS,
             System.currentTimeMillis() - agoMs);
-    cluster.apply(new Mutation.Put(entry.toRecord()));
+    cluster.applyAsIfCommittedByAnotherMember(new Mutation.Put(entry.toRecord()));
     return entry;
   }
 
@@ -299,7 +299,7 @@ class RealMapsTest {
             "joined",
             "type ether_addr . ipv6_addr . inet_service . mark : ipv4_addr . inet_service;"
                 + " flags timeout; timeout 1m;");
-    cluster.apply(
+    cluster.applyAsIfCommittedByAnotherMember(
         new Mutation.Put(
             new NftEntry(
                     set.name(),
@@ -315,7 +315,7 @@ class RealMapsTest {
     key.putShort((short) 443).putShort((short) 0).putInt(0x200);
     ByteBuffer data = ByteBuffer.allocate(joined.data().bytes());
     data.putInt(0x0A02000B).putShort((short) 8080);
-    cluster.apply(
+    cluster.applyAsIfCommittedByAnotherMember(
         new Mutation.Put(
             new NftEntry(
                     joined.name(),

@@ -84,13 +84,14 @@ class RecentToNftConverterTest extends NftSinkFixture {
     replicateRecentEntry(A, "10.0.0.1", 20_000);
     write(false, WriteOrder.Fence.NONE);
     assertThat(mark("10.0.0.1")).isEqualTo(0x200);
-    cluster.apply(new Mutation.Delete(new RecentKey(A, address("10.0.0.1"))));
+    cluster.applyAsIfCommittedByAnotherMember(
+        new Mutation.Delete(new RecentKey(A, address("10.0.0.1"))));
     assertThat(write(false, WriteOrder.Fence.NONE).get(0).removed()).isEqualTo(1);
     assertThat(mark("10.0.0.1")).isEqualTo(0);
   }
 
   @Test
-  void reportsEntriesWhoseAddressFamilyHasNoMap() throws Exception {
+  void reportsIpv6XtRecentEntryIfTargetMapIsIpv4Only() throws Exception {
     sink = sink(Map.of(), Map.of(CLIENTS, TABLES));
     replicateRecentEntry(A, "fd00::1", 20_000);
     assertThat(write(false, WriteOrder.Fence.NONE).get(0).examples())

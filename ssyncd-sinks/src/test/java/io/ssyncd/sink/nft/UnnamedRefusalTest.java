@@ -56,7 +56,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
   }
 
   @Test
-  void fillsAMapToItsSizeWithFewTransactions() throws Exception {
+  void fillsUndersizedMapUsingFewKernelWrites() throws Exception {
     clients = shape(CLIENTS, "1", FieldType.IPV4_ADDR, 137);
     kernel.add(clients);
     NftElementWriter writer = writer(Map.of());
@@ -82,7 +82,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
   }
 
   @Test
-  void givesUpEarlyIfEveryElementIsRefused() {
+  void writeFailsFastIfKernelRejectsEveryElement() {
     kernel.invalid = element -> true;
 
     assertThatThrownBy(() -> writer(Map.of()).put(wanted, false))

@@ -21,9 +21,9 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableListener;
+import io.ssyncd.testkit.InMemoryIntake;
 import io.ssyncd.testkit.LegacyBackupSimulator;
 import io.ssyncd.testkit.ProtocolCaptures;
-import io.ssyncd.testkit.TableIntake;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -54,7 +54,7 @@ class BackupListenerTest {
   private static final String HOST = "127.0.0.1";
   private static final String LONG_KEY = "k".repeat(200);
 
-  private final TableIntake cluster = new TableIntake();
+  private final InMemoryIntake cluster = new InMemoryIntake();
   private final AtomicBoolean leads = new AtomicBoolean(true);
   private final int port = freePort();
   private final FakePositionMapping positionMapping = new FakePositionMapping();
@@ -113,7 +113,7 @@ class BackupListenerTest {
   }
 
   private void put(HttpSession session) {
-    cluster.apply(new Mutation.Put(session));
+    cluster.applyAsIfCommittedByAnotherMember(new Mutation.Put(session));
   }
 
   private static RecentEntry entry(int last, long... stamps) {
@@ -141,21 +141,21 @@ class BackupListenerTest {
     for (int i = 0; i < 2_000; i++) {
       put(session(0, "k" + i, 100));
     }
-    cluster.apply(new Mutation.Put(entry(1, 5, 6, 7)));
+    cluster.applyAsIfCommittedByAnotherMember(new Mutation.Put(entry(1, 5, 6, 7)));
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       until(() -> backup.sessions().size() == 2_000);
       assertThat(backup.sessions()).containsEntry("f1 0 0 k7", "1 10.0.0.1 100");
       assertThat(backup.recentEntries()).containsEntry("T1 10.0.0.1", "64 5 6 7");
 
       put(session(0, "k7", 200));
-      cluster.apply(new Mutation.Delete(session(0, "k8", 0).key()));
-      cluster.apply(new Mutation.Put(entry(2, 9)));
-      cluster.apply(new Mutation.Delete(entry(1, 1).key()));
+      cluster.applyAsIfCommittedByAnotherMember(new Mutation.Delete(session(0, "k8", 0).key()));
+      cluster.applyAsIfCommittedByAnotherMember(new Mutation.Put(entry(2, 9)));
+      cluster.applyAsIfCommittedByAnotherMember(new Mutation.Delete(entry(1, 1).key()));
       until(() -> backup.recentEntries().keySet().equals(Set.of("T1 10.0.0.2")));
       until(() -> backup.sessions().size() == 1_999);
       assertThat(backup.sessions()).containsEntry("f1 0 0 k7", "1 10.0.0.1 200");
 
-      cluster.apply(new Mutation.ClearScope(Scope.farm("f1")));
+      cluster.applyAsIfCommittedByAnotherMember(new Mutation.ClearScope(Scope.farm("f1")));
       applyCommand(new Entry.Operation.Clear(Kind.RECENT, null));
       until(() -> backup.sessions().isEmpty() && backup.recentEntries().isEmpty());
       assertThat(backup.receivedClearFrameCount()).isEqualTo(1);
@@ -193,7 +193,7 @@ class BackupListenerTest {
     put(session(1, "b", 1));
     put(session(2, "c", 1));
     put(new HttpSession(session(1, "d", 1).key(), 256, Bytes.utf8("10.0.0.1"), 1000));
-    cluster.apply(
+    cluster.applyAsIfCommittedByAnotherMember(
         new Mutation.Put(new RecentEntry(new RecentKey("T1", Bytes.of(new byte[16])), 64, 1L)));
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       until(() -> backup.sessions().size() == 2);
@@ -255,7 +255,8 @@ class BackupListenerTest {
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       until(() -> backup.sessions().equals(Map.of("f1 0 3 a", "1 10.0.0.1 1")));
       put(labelledSession(0xaaaa_0003L, "c", 2));
-      cluster.apply(new Mutation.Delete(labelledSession(0xaaaa_0003L, "a", 1).key()));
+      cluster.applyAsIfCommittedByAnotherMember(
+          new Mutation.Delete(labelledSession(0xaaaa_0003L, "a", 1).key()));
       until(() -> backup.sessions().equals(Map.of("f1 0 3 c", "1 10.0.0.1 2")));
       assertThat(listener.figures().notSent()).containsEntry("no-place", 1L);
       assertThat(listener.warnings())
@@ -277,13 +278,14 @@ class BackupListenerTest {
       Map<String, String> both = Map.of("f1 0 3 a", "1 10.0.0.1 1", "f1 0 3 b", "1 10.0.0.1 5");
       until(() -> backup.sessions().equals(both));
       put(labelledSession(0xaaaa_0003L, "a", 1));
-      cluster.apply(new Mutation.Delete(session(3, "a", 1).key()));
-      cluster.apply(new Mutation.Delete(session(3, "b", 1).key()));
+      cluster.applyAsIfCommittedByAnotherMember(new Mutation.Delete(session(3, "a", 1).key()));
+      cluster.applyAsIfCommittedByAnotherMember(new Mutation.Delete(session(3, "b", 1).key()));
       put(session(4, "last", 1));
       until(() -> backup.sessions().containsKey("f1 0 4 last"));
       assertThat(backup.sessions()).containsAllEntriesOf(both);
 
-      cluster.apply(new Mutation.Delete(labelledSession(0xaaaa_0003L, "a", 1).key()));
+      cluster.applyAsIfCommittedByAnotherMember(
+          new Mutation.Delete(labelledSession(0xaaaa_0003L, "a", 1).key()));
       until(() -> !backup.sessions().containsKey("f1 0 3 a"));
     }
   }

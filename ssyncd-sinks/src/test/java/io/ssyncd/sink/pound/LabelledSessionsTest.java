@@ -132,7 +132,7 @@ class LabelledSessionsTest extends PoundFixture {
 
   /** A session can be stored under both key formats during a rolling upgrade. */
   @Test
-  void writesNewerCopyIfSessionIsStoredUnderOldAndNewServiceId() throws Exception {
+  void writesNewerSessionIfReplicatedInBothServiceIdFormats() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
     pound.addSession(0, 0, key("anna"), 1);
@@ -213,7 +213,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void newerLocalSessionSurvivesChangeOfServiceIdFormat() throws Exception {
+  void newerSessionInPoundWinsWhenServiceIdFormatChanges() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     pound.addSession(0, 0, key("anna"), 1);
     table.put(session(0, 0, 0, "anna", 100));
@@ -233,7 +233,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void pendingDeletionSurvivesChangeOfServiceIdFormat() throws Exception {
+  void delayedDeletionIsStillReplicatedAfterServiceIdFormatChanges() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     PoundEndpoint endpoint = startIngest();
     pound.addSession(0, 0, key("anna"), 1);

@@ -61,7 +61,7 @@ class PoundClockTest extends PoundFixture {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
     PoundSource source = source(endpoint);
-    pound.simulateClientRequest(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
     awaitReplicated(pound);
     table.put(session(0, 0, 0, "left", 0));
 
@@ -81,8 +81,8 @@ class PoundClockTest extends PoundFixture {
   void sessionsExpiredByForwardClockStepStayReplicated() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
-    pound.simulateClientRequest(0, 0, key("a"));
-    pound.simulateClientRequest(0, 0, key("b"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("b"));
     awaitReplicated(pound);
 
     stepClock(endpoint, HOUR_S);
@@ -98,8 +98,8 @@ class PoundClockTest extends PoundFixture {
   void forwardClockStepDoesNotShortenDeletionDelay() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
-    pound.simulateClientRequest(0, 0, key("a"));
-    pound.simulateClientRequest(0, 0, key("b"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("b"));
     awaitReplicated(pound);
     pound.deleteSession(0, 0, key("a"));
     awaitWithTimeout().until(() -> source(endpoint).counters().held() == 1);
@@ -116,8 +116,8 @@ class PoundClockTest extends PoundFixture {
   void replicatesSessionDeletionAfterSmallForwardClockStep() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
-    pound.simulateClientRequest(0, 0, key("a"));
-    pound.simulateClientRequest(0, 0, key("b"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("b"));
     awaitReplicated(pound);
     advanceTime(10);
     stepClock(endpoint, 2);
@@ -131,13 +131,13 @@ class PoundClockTest extends PoundFixture {
   void replicatesCorrectLastAccessTimeAfterClockStepsBackward() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
-    pound.simulateClientRequest(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
     awaitReplicated(pound);
 
     stepClock(endpoint, -HOUR_S);
     advanceTime(100);
-    pound.simulateClientRequest(0, 0, key("a"));
-    pound.simulateClientRequest(0, 0, key("new"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("new"));
 
     awaitWithTimeout().until(() -> table.size() == 2);
     long correctTimeMs = (nowS.get() + HOUR_S) * 1000;
@@ -163,11 +163,11 @@ class PoundClockTest extends PoundFixture {
   void clusterKeepsSessionThatPoundExpiredAfterClockJump() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
-    pound.simulateClientRequest(0, 0, key("idle"));
+    pound.routeClientRequestToBackend(0, 0, key("idle"));
     awaitReplicated(pound);
 
     stepClock(endpoint, HOUR_S);
-    pound.simulateClientRequest(0, 0, key("busy"));
+    pound.routeClientRequestToBackend(0, 0, key("busy"));
     pound.expireSessions();
 
     awaitWithTimeout().until(() -> source(endpoint).counters().heldMassDropped() == 1);
@@ -180,7 +180,7 @@ class PoundClockTest extends PoundFixture {
   void leaderRewritesSessionsToPoundWhenClockStepsForward() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
-    pound.simulateClientRequest(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
     awaitReplicated(pound);
     write(endpoint);
     long usedMs = lastAccessMs("a");
@@ -194,7 +194,7 @@ class PoundClockTest extends PoundFixture {
     assertThat(sessionsIn(pound)).containsOnlyKeys(httpKey(0, 0, "a"));
 
     startIngest(endpoint);
-    pound.simulateClientRequest(0, 0, key("new"));
+    pound.routeClientRequestToBackend(0, 0, key("new"));
     awaitWithTimeout().until(() -> table.size() == 2);
     assertThat(lastAccessMs("a")).isEqualTo(usedMs);
     assertThat(lastAccessMs("new")).as("in cluster time").isEqualTo(usedMs);
@@ -234,7 +234,7 @@ class PoundClockTest extends PoundFixture {
   void backwardClockJumpLeavesSessionTimestampsUnchanged() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
-    pound.simulateClientRequest(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
     awaitReplicated(pound);
     long usedMs = lastAccessMs("a");
 

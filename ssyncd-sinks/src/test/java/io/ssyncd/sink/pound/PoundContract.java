@@ -204,7 +204,7 @@ abstract class PoundContract {
     assertThat(write(endpoint).applied()).isEqualTo(10);
     assertThat(endpoint.sink().isUnwritten()).as("after it").isFalse();
     // The restart must be detected although the source was never started, as on a follower.
-    pound.restart();
+    pound.restartWorker();
     awaitWithTimeout().until(endpoint.sink()::isUnwritten);
     awaitWithTimeout().until(() -> endpoint.link().status().live());
     assertThat(write(endpoint).applied()).isEqualTo(10);
@@ -249,7 +249,7 @@ abstract class PoundContract {
     runPoundctl("-s", "0", "1");
     awaitWithTimeout()
         .until(() -> endpoint.maintenance().filter(now -> now.length() > 13).isPresent());
-    pound.restart();
+    pound.restartWorker();
     awaitWithTimeout().until(endpoint.sink()::isUnwritten);
     awaitWithTimeout().until(() -> endpoint.link().status().live());
     assertThat(runPoundctl("-X", "-C"))
@@ -272,12 +272,12 @@ abstract class PoundContract {
   }
 
   @Test
-  void restoresRestartedPoundWithoutDeletingReplicatedSessions() throws Exception {
+  void refillsRestartedPoundWithoutDeletingReplicatedSessions() throws Exception {
     PoundEndpoint endpoint = endpoint();
     replicateSessions(1_000);
     assertThat(write(endpoint).applied()).isEqualTo(1_000);
     endpoint.source().start(intake);
-    pound.restart();
+    pound.restartWorker();
     awaitWithTimeout().until(() -> intake.replacements.get() == 1);
     endpoint.source().stop();
     awaitWithTimeout().until(() -> endpoint.link().status().live());
@@ -341,7 +341,7 @@ abstract class PoundContract {
                     .extracting(Warning::code)
                     .contains("pound-deaf"));
     awaitImpact(next, Readiness.Impact.NOT_REPLICATED);
-    pound.restart();
+    pound.restartWorker();
     awaitImpact(next, Readiness.Impact.NONE);
     awaitWithTimeout().until(() -> next.link().status().live());
     assertThat(next.source().status().warnings()).isEmpty();
@@ -359,7 +359,7 @@ abstract class PoundContract {
   }
 
   @Test
-  void anIdlePoundIsUnavailableWhileItIsStoppedOrDead() throws Exception {
+  void reportsOutageWhenIdlePoundIsSuspendedOrExits() throws Exception {
     PoundEndpoint endpoint = endpoint();
     awaitImpact(endpoint, Readiness.Impact.NONE);
     sendSignalToPound("-STOP");

@@ -28,7 +28,7 @@ class PoundProcessTest extends PoundFixture {
   }
 
   @Test
-  void restoresRestartedPoundWithoutDeletingReplicatedSessions() throws Exception {
+  void refillsRestartedPoundWithoutDeletingReplicatedSessions() throws Exception {
     SimulatedPoundProcess first = startPoundProcess();
     first.sendCommand("traffic 500 k");
     PoundEndpoint endpoint = startIngest();

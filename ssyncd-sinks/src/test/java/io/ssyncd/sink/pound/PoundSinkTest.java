@@ -67,7 +67,7 @@ class PoundSinkTest extends PoundFixture {
    * the cost of a small write.
    */
   @Test
-  void standbyRequestsNoDumpAfterWritingFewOfManySessions() throws Exception {
+  void standbySkipsSessionDumpAfterSmallIncrementalWrite() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -127,7 +127,7 @@ class PoundSinkTest extends PoundFixture {
     awaitLive(endpoint);
     replicateManySessions();
     assertThat(write(endpoint).applied()).isEqualTo(MANY);
-    pound.simulateClientRequest(0, 0, key("its-client"));
+    pound.routeClientRequestToBackend(0, 0, key("its-client"));
     commit(endpoint, session(0, 0, 1, "new", 0));
     long dumps = pound.stats().dumps();
     WriteOrder promotion = WriteOrder.ofPromotion(table, WriteOrder.Fence.NONE);

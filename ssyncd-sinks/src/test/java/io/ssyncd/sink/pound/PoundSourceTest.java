@@ -39,7 +39,7 @@ class PoundSourceTest extends PoundFixture {
    * part of Pound's name.
    */
   @Test
-  void connectsToPoundWhoseNameHasTrailingSpace() throws Exception {
+  void connectsToPoundIfItsNameDirectiveHasTrailingSpace() throws Exception {
     Farm farm = Farm.ofSpec(FARM + " ", SPEC);
     write(farm);
     PoundSimulator pound =
@@ -61,9 +61,9 @@ class PoundSourceTest extends PoundFixture {
     PoundSimulator pound = startPound();
     startIngest();
     for (int i = 0; i < 30; i++) {
-      pound.simulateClientRequest(0, 0, key("a" + i));
+      pound.routeClientRequestToBackend(0, 0, key("a" + i));
     }
-    pound.simulateClientRequest(0, 1, key("b"));
+    pound.routeClientRequestToBackend(0, 1, key("b"));
     awaitReplicated(pound);
     assertThat(table.size()).isEqualTo(31);
   }
@@ -71,8 +71,8 @@ class PoundSourceTest extends PoundFixture {
   @Test
   void newerOfLocalAndReplicatedSessionWins() throws Exception {
     PoundSimulator pound = startPound();
-    pound.simulateClientRequest(0, 0, key("a"));
-    pound.simulateClientRequest(0, 0, key("b"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("b"));
     table.put(session(0, 0, 0, "a", 10));
     table.put(session(0, 0, 0, "b", -5));
     table.put(session(0, 0, 0, "absent", 10));
@@ -91,19 +91,19 @@ class PoundSourceTest extends PoundFixture {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
     HttpKey key = httpKey(0, 0, "a");
-    pound.simulateClientRequest(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
     awaitReplicated(pound);
     HttpSession first = sessionsIn(pound).get(key);
     for (int i = 0; i < 14; i++) {
       nowS.incrementAndGet();
-      pound.simulateClientRequest(0, 0, key("a"));
+      pound.routeClientRequestToBackend(0, 0, key("a"));
     }
     awaitWithTimeout().until(() -> counters(endpoint).thinned() == 14);
     assertThat(table.get(key)).isEqualTo(first);
     // Now 15 seconds have passed, which is one twentieth of the 300-second TTL, so this refresh is
     // replicated.
     nowS.incrementAndGet();
-    pound.simulateClientRequest(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
     awaitReplicated(pound);
     assertThat(intake.puts).hasValue(2);
   }
@@ -122,8 +122,8 @@ class PoundSourceTest extends PoundFixture {
   void replicatesDeletionOfExpiredSessionImmediately() throws Exception {
     PoundSimulator pound = startPound();
     startIngest();
-    pound.simulateClientRequest(0, 0, key("a"));
-    pound.simulateClientRequest(1, 0, key("b"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
+    pound.routeClientRequestToBackend(1, 0, key("b"));
     awaitReplicated(pound);
     nowS.addAndGet(61);
     pound.expireSessions();
@@ -135,8 +135,8 @@ class PoundSourceTest extends PoundFixture {
   void delaysDeletionOfUnexpiredSession() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
-    pound.simulateClientRequest(0, 0, key("a"));
-    pound.simulateClientRequest(0, 0, key("b"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("b"));
     awaitReplicated(pound);
     pound.deleteSession(0, 0, key("a"));
     awaitWithTimeout().until(() -> counters(endpoint).held() == 1);
@@ -152,13 +152,13 @@ class PoundSourceTest extends PoundFixture {
   void cancelsDelayedDeletionWhenSessionReappears() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
-    pound.simulateClientRequest(0, 0, key("a"));
-    pound.simulateClientRequest(0, 0, key("b"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("b"));
     awaitReplicated(pound);
     pound.deleteSession(0, 0, key("a"));
     awaitWithTimeout().until(() -> counters(endpoint).held() == 1);
     nowS.addAndGet(30);
-    pound.simulateClientRequest(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
     awaitWithTimeout().until(() -> counters(endpoint).heldReturned() == 1);
     nowS.addAndGet(60);
     ((PoundSource) endpoint.source()).tick();
@@ -167,7 +167,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void discardsDelayedDeletionsWhenAllBackendsOfServiceDie() throws Exception {
+  void keepsReplicatedSessionsWhenAllBackendsOfServiceDie() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
     for (int i = 0; i < 40; i++) {
@@ -191,8 +191,8 @@ class PoundSourceTest extends PoundFixture {
   void discardsDelayedDeletionsWhenSourceStops() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
-    pound.simulateClientRequest(0, 0, key("a"));
-    pound.simulateClientRequest(0, 0, key("b"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("b"));
     awaitReplicated(pound);
     pound.deleteSession(0, 0, key("a"));
     awaitWithTimeout().until(() -> counters(endpoint).held() == 1);
@@ -200,17 +200,17 @@ class PoundSourceTest extends PoundFixture {
     assertThat(counters(endpoint).held()).isZero();
     nowS.addAndGet(61);
     endpoint.source().start(intake);
-    pound.simulateClientRequest(0, 0, key("c"));
+    pound.routeClientRequestToBackend(0, 0, key("c"));
     awaitWithTimeout().until(() -> table.size() == 3);
     assertThat(intake.deletes).hasValue(0);
   }
 
   @Test
-  void stoppedSourceReplicatesNothing() throws Exception {
+  void doesNotReplicateNewSessionsAfterIngestStops() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
     endpoint.source().stop();
-    pound.simulateClientRequest(0, 0, key("a"));
+    pound.routeClientRequestToBackend(0, 0, key("a"));
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
     assertThat(table.size()).isZero();
   }
@@ -219,7 +219,7 @@ class PoundSourceTest extends PoundFixture {
   void deletesLongExpiredSessionFromClusterUnlessPoundStillHasIt() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
-    pound.simulateClientRequest(0, 0, key("used"));
+    pound.routeClientRequestToBackend(0, 0, key("used"));
     awaitReplicated(pound);
     table.put(session(0, 0, 0, "left", 300 + 15 + 180));
     // The session "used" looks expired above, as if its refresh were not yet committed. Pound still
@@ -243,7 +243,7 @@ class PoundSourceTest extends PoundFixture {
   void ignoresTtlFromConfigFileThatPoundHasNotLoaded() throws Exception {
     Files.setLastModifiedTime(cfg, FileTime.from(Instant.now().plusSeconds(1)));
     PoundSimulator pound = startPound();
-    pound.simulateClientRequest(0, 0, key("idle"));
+    pound.routeClientRequestToBackend(0, 0, key("idle"));
     nowS.addAndGet(100_000);
     PoundEndpoint endpoint = endpoint();
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
@@ -259,7 +259,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void ignoresAddEventOlderThanTtl() throws Exception {
+  void ignoresPoundEventThatAddsAlreadyExpiredSession() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     PoundEndpoint endpoint = startIngest();
     pound.sendAddEvent(session(0, 0, 0, "ghost", 301));
@@ -366,7 +366,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void readsFragmentedFrames() throws Exception {
+  void readsPoundEventsThatArriveOneByteAtATime() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     pound.fragmentBytes = 1;
     for (int i = 0; i < 50; i++) {
@@ -458,12 +458,12 @@ class PoundSourceTest extends PoundFixture {
     awaitWithTimeout().until(((PoundSource) endpoint.source())::reporting);
     endpoint.source().resync();
     nowS.addAndGet(100);
-    pound.simulateClientRequest(0, 0, key("unknown"));
+    pound.routeClientRequestToBackend(0, 0, key("unknown"));
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "unknown")) != null);
     assertThat(table.get(httpKey(0, 0, "newer"))).isEqualTo(known);
-    pound.simulateClientRequest(0, 0, key("newer"));
+    pound.routeClientRequestToBackend(0, 0, key("newer"));
     awaitWithTimeout().until(() -> !known.equals(table.get(httpKey(0, 0, "newer"))));
-    pound.simulateClientRequest(0, 0, key("fresh"));
+    pound.routeClientRequestToBackend(0, 0, key("fresh"));
     awaitWithTimeout().until(() -> table.size() == 3);
     assertThat(endpoint.source().notAdopted()).isEqualTo(2);
   }
@@ -483,12 +483,12 @@ class PoundSourceTest extends PoundFixture {
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "used since")) != null);
     awaitWithTimeout().until(((PoundSource) endpoint.source())::reporting);
     endpoint.source().resync();
-    pound.simulateClientRequest(0, 0, key("fresh"));
+    pound.routeClientRequestToBackend(0, 0, key("fresh"));
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "fresh")) != null);
     assertThat(table.get(httpKey(0, 0, "purged"))).isNull();
 
     nowS.addAndGet(100);
-    pound.simulateClientRequest(0, 0, key("purged"));
+    pound.routeClientRequestToBackend(0, 0, key("purged"));
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "purged")) != null);
   }
 
@@ -497,14 +497,14 @@ class PoundSourceTest extends PoundFixture {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
     HttpKey purged = httpKey(0, 0, "purged");
-    pound.simulateClientRequest(0, 0, key("purged"));
+    pound.routeClientRequestToBackend(0, 0, key("purged"));
     awaitReplicated(pound);
 
     table.dropped.put(purged, nowS.get() * 1000L);
     assertThat(intake.offer(new Mutation.Delete(purged))).isTrue();
     assertThat(endpoint.forget(List.of(purged))).isZero();
     nowS.addAndGet(1);
-    pound.simulateClientRequest(0, 0, key("purged"));
+    pound.routeClientRequestToBackend(0, 0, key("purged"));
 
     awaitWithTimeout().until(() -> table.get(purged) != null);
   }

@@ -107,12 +107,12 @@ class PoundctlSessionListerTest extends PoundFixture {
     Path program = directory.resolve("late");
     PoundEndpoint endpoint = open(program);
     PoundSink sink = (PoundSink) endpoint.sink();
-    sink.checkPoundctl();
+    sink.checkThatPoundctlCanRun();
     assertThat(sink.warnings()).extracting("code").containsExactly("poundctl-failed");
 
     Files.writeString(program, "#!/bin/sh\n");
     Files.setPosixFilePermissions(program, PosixFilePermissions.fromString("rwx------"));
-    sink.checkPoundctl();
+    sink.checkThatPoundctlCanRun();
 
     assertThat(sink.warnings()).isEmpty();
   }

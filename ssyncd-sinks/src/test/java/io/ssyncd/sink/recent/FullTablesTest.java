@@ -64,7 +64,8 @@ class FullTablesTest extends RecentSinkFixture {
     assertThat(sink.isOver(report)).isFalse();
 
     for (int i = 0; i < 50; i++) {
-      cluster.apply(new Mutation.Delete(new RecentKey("T", v4(i).toBytes())));
+      cluster.applyAsIfCommittedByAnotherMember(
+          new Mutation.Delete(new RecentKey("T", v4(i).toBytes())));
     }
     assertThat(sink.warnings()).as("it fits, though nothing was written since").isEmpty();
     assertThat(sink.isOver(report)).isTrue();

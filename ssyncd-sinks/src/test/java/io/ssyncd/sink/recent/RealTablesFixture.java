@@ -13,8 +13,8 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentConfig;
+import io.ssyncd.testkit.InMemoryIntake;
 import io.ssyncd.testkit.NetworkNamespace;
-import io.ssyncd.testkit.TableIntake;
 import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,7 +38,7 @@ abstract class RealTablesFixture {
 
   @TempDir Path rules;
   final List<AutoCloseable> open = new ArrayList<>();
-  final TableIntake cluster = new TableIntake();
+  final InMemoryIntake cluster = new InMemoryIntake();
   NetworkNamespace leader;
   NetworkNamespace follower;
   RecentEndpoint leaderEndpoint;
@@ -96,7 +96,8 @@ abstract class RealTablesFixture {
 
   void replicateEntry(String table, String address, long ageMs) throws Exception {
     long stamp = System.currentTimeMillis() - ageMs;
-    cluster.apply(new Mutation.Put(new RecentEntry(key(table, address), 64, stamp)));
+    cluster.applyAsIfCommittedByAnotherMember(
+        new Mutation.Put(new RecentEntry(key(table, address), 64, stamp)));
   }
 
   static Path tablePath(NetworkNamespace namespace, String table) {
@@ -122,9 +123,9 @@ abstract class RealTablesFixture {
    */
   void awaitFullPoll() throws Exception {
     for (int i = 0; i < 2; i++) {
-      int before = cluster.offeredMutations().size();
+      int before = cluster.acceptedMutations().size();
       leader.sendUdpPacketsToSelf(SECOND, 1);
-      await().until(() -> cluster.offeredMutations().size() > before);
+      await().until(() -> cluster.acceptedMutations().size() > before);
     }
   }
 

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
  */
 class RealTablesTest extends RealTablesFixture {
   @Test
-  void kernelTableIsReportedEmptyUntilFirstRowIsWritten() throws Exception {
+  void kernelTableIsEmptyUntilFirstRowIsWritten() throws Exception {
     assertThat(leadersTables.files().isEmpty("T")).isTrue();
     replicateEntry("T", FIRST, 1_000);
     assertThat(write(leaderEndpoint, "T").applied()).isEqualTo(1);
@@ -124,7 +124,7 @@ class RealTablesTest extends RealTablesFixture {
               assertThat(warning.code()).isEqualTo("jiffies-clock");
               assertThat(warning.text()).contains("/proc/none").contains("recent.scratch-table");
             });
-    assertThat(cluster.offeredMutations()).isEmpty();
+    assertThat(cluster.acceptedMutations()).isEmpty();
   }
 
   @Test
@@ -160,7 +160,7 @@ class RealTablesTest extends RealTablesFixture {
                     && replicatedEntry("T6", IPV6_CLIENT).stamps() == 2);
     leaderEndpoint.source().stop();
     RecentEntry before = replicatedEntry("T", FIRST);
-    cluster.clearOfferedMutations();
+    cluster.clearAcceptedMutations();
 
     ScopeReport report = write(followerEndpoint, "T");
 
@@ -178,7 +178,7 @@ class RealTablesTest extends RealTablesFixture {
     followerEndpoint.source().start(cluster);
     follower.sendUdpPacketsToSelf(SECOND, 1);
     await().until(() -> replicatedEntry("T", SECOND) != null);
-    assertThat(cluster.offeredMutations()).hasSize(1);
+    assertThat(cluster.acceptedMutations()).hasSize(1);
     assertThat(replicatedEntry("T", FIRST)).isEqualTo(before);
     follower.sendUdpPacketsToSelf(FIRST, 1);
     await().until(() -> replicatedEntry("T", FIRST).stamps() == 4);
@@ -192,12 +192,12 @@ class RealTablesTest extends RealTablesFixture {
     leaderEndpoint.source().start(cluster);
     await().until(() -> replicatedEntry("T", FIRST) != null);
     replicateEntry("T", "10.8.0.1", 5000);
-    cluster.clearOfferedMutations();
+    cluster.clearAcceptedMutations();
 
     assertThat(write(leaderEndpoint, "T").applied()).isEqualTo(1);
     awaitFullPoll();
 
-    assertThat(cluster.offeredMutations()).allMatch(mutation -> isPutOf(mutation, SECOND));
+    assertThat(cluster.acceptedMutations()).allMatch(mutation -> isPutOf(mutation, SECOND));
     assertThat(readRows(leader, "T")).hasSize(3);
   }
 
@@ -267,7 +267,7 @@ class RealTablesTest extends RealTablesFixture {
 
   /** Since Linux 6.11, an xt_recent rule may use a hit count as high as the 5000 in this test. */
   @Test
-  void warnsAndReplicatesNewestTimestampsIfRowHasTooMany() throws Exception {
+  void warnsAndKeepsNewestTimestampsIfRowExceedsTimestampLimit() throws Exception {
     try {
       leader.run(
           "bash", "-c", "iptables-legacy -A INPUT -m recent --rcheck --hitcount 5000 --name LONG");

@@ -30,8 +30,8 @@ class RecentRowDeletionTest extends RecentSinkFixture {
     writeTableT();
     kernel.simulatePacket("T", v4(2), -60 * FakeKernel.HZ);
     kernel.simulatePacket("T", v4(4), FakeKernel.HZ);
-    cluster.apply(new Mutation.Delete(gone.key()));
-    cluster.apply(new Mutation.Delete(seenHere.key()));
+    cluster.applyAsIfCommittedByAnotherMember(new Mutation.Delete(gone.key()));
+    cluster.applyAsIfCommittedByAnotherMember(new Mutation.Delete(seenHere.key()));
 
     ScopeReport report = writeTableT();
 
@@ -51,7 +51,7 @@ class RecentRowDeletionTest extends RecentSinkFixture {
   @EnumSource(
       value = RecentWriteFormat.class,
       names = {"STOCK", "RESTORE"})
-  void rewritesIdleRowWhenReplicatedTimestampMovesBackwards(RecentWriteFormat command)
+  void rewritesRowWithOlderReplicatedTimestampUnlessPacketRefreshedIt(RecentWriteFormat command)
       throws Exception {
     setUpKernel(command, List.of());
     for (int i = 1; i <= 2; i++) {
@@ -116,8 +116,10 @@ class RecentRowDeletionTest extends RecentSinkFixture {
       kernel.simulatePacket("T", v4(host), FakeKernel.HZ);
       replicateEntry("T", v4(host), 1000);
     }
-    cluster.apply(new Mutation.Delete(new RecentKey("T", v4(1).toBytes())));
-    cluster.apply(new Mutation.Delete(new RecentKey("T", v4(2).toBytes())));
+    cluster.applyAsIfCommittedByAnotherMember(
+        new Mutation.Delete(new RecentKey("T", v4(1).toBytes())));
+    cluster.applyAsIfCommittedByAnotherMember(
+        new Mutation.Delete(new RecentKey("T", v4(2).toBytes())));
     kernel.simulatePacket("T", v4(2), -60 * FakeKernel.HZ);
 
     ScopeReport report = writeTableT();

@@ -17,7 +17,7 @@ import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentAddress;
 import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.TablePolicy;
-import io.ssyncd.testkit.TableIntake;
+import io.ssyncd.testkit.InMemoryIntake;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,7 +42,7 @@ class RecentRowExpirySchedulerTest {
   private static final RecentAddress A = v4(1);
   private static final RecentAddress B = v4(2);
 
-  private final TableIntake cluster = new TableIntake();
+  private final InMemoryIntake cluster = new InMemoryIntake();
   private final Instant begin = Instant.now();
   private final FakeKernel kernel = new FakeKernel(RecentWriteFormat.STOCK);
   @TempDir private Path module;
@@ -96,7 +96,7 @@ class RecentRowExpirySchedulerTest {
   private void replicateEntry(RecentAddress address, long expiresAfterMs) {
     long stamp = begin.toEpochMilli() + expiresAfterMs - PERSISTENCE_MS;
     RecentKey key = new RecentKey("T", address.toBytes());
-    cluster.apply(new Mutation.Put(new RecentEntry(key, 63, stamp)));
+    cluster.applyAsIfCommittedByAnotherMember(new Mutation.Put(new RecentEntry(key, 63, stamp)));
   }
 
   private ScopeReport write() throws Exception {
@@ -193,10 +193,10 @@ class RecentRowExpirySchedulerTest {
   }
 
   @Test
-  void rowStillExpiresOnTimeAfterClusterDeletesItsEntry() throws Exception {
+  void kernelRowExpiresOnTimeAfterReplicatedEntryIsDeleted() throws Exception {
     replicateEntry(A, 5000);
     write();
-    cluster.apply(new Mutation.Delete(new RecentKey("T", A.toBytes())));
+    cluster.applyAsIfCommittedByAnotherMember(new Mutation.Delete(new RecentKey("T", A.toBytes())));
 
     assertThat(rowsAfterSweepAt(4999)).containsExactly(A);
     assertThat(rowsAfterSweepAt(5000)).isEmpty();

@@ -10,7 +10,7 @@ import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentAddress;
 import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.TablePolicy;
-import io.ssyncd.testkit.TableIntake;
+import io.ssyncd.testkit.InMemoryIntake;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * "ssyncd".
  */
 abstract class RecentSinkFixture {
-  final TableIntake cluster = new TableIntake();
+  final InMemoryIntake cluster = new InMemoryIntake();
   final long now = System.currentTimeMillis();
   @TempDir Path module;
   FakeKernel kernel;
@@ -69,7 +69,7 @@ abstract class RecentSinkFixture {
   RecentEntry replicateEntry(String table, RecentAddress address, long... agesMs) {
     long[] stamps = LongStream.of(agesMs).map(age -> now - age).toArray();
     RecentEntry entry = new RecentEntry(new RecentKey(table, address.toBytes()), 63, stamps);
-    cluster.apply(new Mutation.Put(entry));
+    cluster.applyAsIfCommittedByAnotherMember(new Mutation.Put(entry));
     return entry;
   }
 

@@ -106,7 +106,7 @@ class RecentSinkTest extends RecentSinkFixture {
     assertThat(sink.warnings()).extracting("code").containsExactly("table-missing");
 
     if (cleared) {
-      cluster.apply(new Mutation.ClearScope(Scope.table("NoRule")));
+      cluster.applyAsIfCommittedByAnotherMember(new Mutation.ClearScope(Scope.table("NoRule")));
     } else {
       kernel.createTable("NoRule");
     }
@@ -183,7 +183,7 @@ class RecentSinkTest extends RecentSinkFixture {
 
   /** Stray packets can reach a standby, for example while clients still have its MAC address. */
   @Test
-  void removesLocalRowWhenClientHasMovedToAnotherBackend() throws Exception {
+  void removesRowFromOldBackendTableIfReplicatedEntryIsNewer() throws Exception {
     kernel.createTable("_web_0x200_sessions");
     kernel.createTable("_web_0x201_sessions");
     kernel.simulatePacket("_web_0x200_sessions", v4(1), 10 * FakeKernel.HZ);
@@ -268,7 +268,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void reportsMismatchWhenEntryIsMissingAfterWrite() throws Exception {
+  void countsEntryAsMismatchedIfKernelLacksItAfterWrite() throws Exception {
     replicateEntry("T", v4(1), 1000);
     kernel.afterWrite = (table, text) -> kernel.rows("T").clear();
 
@@ -292,7 +292,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void stopsWritingEntriesWhenWritePermissionIsRevoked() throws Exception {
+  void stopsWritingEntriesWhenFencedOffMidway() throws Exception {
     Files.writeString(module.resolve("parameters/ip_list_tot"), "5000\n");
     kernel.capacity = 5000;
     for (int i = 0; i < 2000; i++) {
@@ -327,7 +327,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void writesOnlyMissingAddressesWhenKernelJiffiesAreUnreadable() throws Exception {
+  void writesOnlyAddressesMissingFromKernelIfJiffiesAreUnreadable() throws Exception {
     RecentConfig config =
         RecentConfig.defaults().withModuleDir(module).withTimerList(module.resolve("none"));
     sink = new RecentSink(new KernelTables(config, kernel));

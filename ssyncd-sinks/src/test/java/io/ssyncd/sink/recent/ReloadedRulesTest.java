@@ -24,21 +24,21 @@ class ReloadedRulesTest extends RealTablesFixture {
     leaderEndpoint.source().start(cluster);
     await()
         .until(() -> replicatedEntry("T", FIRST) != null && replicatedEntry("T", SECOND) != null);
-    cluster.clearOfferedMutations();
+    cluster.clearAcceptedMutations();
 
     leader.run(
         "bash",
         "-c",
         "iptables-legacy-save > $0; iptables-legacy -F; iptables-legacy-restore < $0",
         rules.resolve("saved").toString());
-    await().until(() -> cluster.restoreRequestCount() == 1);
+    await().until(() -> cluster.localRecordRestoreRequestCount() == 1);
     leaderEndpoint.source().stop();
     write(leaderEndpoint, "T");
     leaderEndpoint.source().start(cluster);
     awaitFullPoll();
 
     assertThat(readRows(leader, "T")).hasSize(2);
-    assertThat(cluster.offeredMutations())
+    assertThat(cluster.acceptedMutations())
         .noneMatch(mutation -> mutation instanceof Mutation.Delete);
     assertThat(replicatedEntry("T", FIRST).stamps()).isEqualTo(2);
   }
@@ -52,7 +52,7 @@ class ReloadedRulesTest extends RealTablesFixture {
     leader.sendUdpPacketsToSelf(FIRST, 2);
     leaderEndpoint.source().start(cluster);
     await().until(() -> replicatedEntry("T", FIRST) != null);
-    cluster.clearOfferedMutations();
+    cluster.clearAcceptedMutations();
 
     leader.run(
         "bash",
@@ -62,8 +62,8 @@ class ReloadedRulesTest extends RealTablesFixture {
     awaitFullPoll();
 
     assertThat(readRows(leader, "T")).hasSize(2);
-    assertThat(cluster.restoreRequestCount()).isZero();
-    assertThat(cluster.offeredMutations()).allMatch(mutation -> isPutOf(mutation, SECOND));
+    assertThat(cluster.localRecordRestoreRequestCount()).isZero();
+    assertThat(cluster.acceptedMutations()).allMatch(mutation -> isPutOf(mutation, SECOND));
   }
 
   /**
@@ -87,7 +87,7 @@ class ReloadedRulesTest extends RealTablesFixture {
     awaitFullPoll();
 
     assertThat(readRows(leader, "T")).hasSize(1);
-    assertThat(cluster.restoreRequestCount()).isZero();
+    assertThat(cluster.localRecordRestoreRequestCount()).isZero();
     assertThat(leaderEndpoint.source().status().warnings()).isEmpty();
   }
 
@@ -110,7 +110,7 @@ class ReloadedRulesTest extends RealTablesFixture {
                         w -> w.code().equals("table-missing") && w.text().contains("table T ")));
     assertThat(write(leaderEndpoint, "T").reasons()).containsEntry(Reason.TABLE_MISSING, 1L);
     leader.createRecentTable("T", false);
-    await().until(() -> cluster.restoreRequestCount() == 1);
+    await().until(() -> cluster.localRecordRestoreRequestCount() == 1);
     leaderEndpoint.source().stop();
 
     assertThat(write(leaderEndpoint, "T").applied()).isEqualTo(1);
@@ -128,6 +128,6 @@ class ReloadedRulesTest extends RealTablesFixture {
     leader.run("bash", "-c", "echo -" + FIRST + " > " + tablePath(leader, "T"));
     await().until(() -> replicatedEntry("T", FIRST) == null);
     assertThat(replicatedEntry("T", SECOND)).isNotNull();
-    assertThat(cluster.restoreRequestCount()).isZero();
+    assertThat(cluster.localRecordRestoreRequestCount()).isZero();
   }
 }

@@ -9,7 +9,7 @@ import java.util.Optional;
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class HostMaps {
-  private static final Optional<String> NETLINK_LOAD_ERROR = loadNetlinkLibrary();
+  private static final Optional<String> NETLINK_LOAD_ERROR = loadNetlinkLibraryOrReturnError();
 
   private HostMaps() {}
 
@@ -19,7 +19,7 @@ public final class HostMaps {
    * @throws IOException if this process lacks permission, or the kernel has no nftables support
    */
   public static NftMaps open() throws IOException {
-    return NETLINK_LOAD_ERROR.isEmpty() ? new NetlinkMaps() : new NftProgramMaps();
+    return NETLINK_LOAD_ERROR.isEmpty() ? new NetlinkMaps() : new CommandLineNftMaps();
   }
 
   /**
@@ -34,7 +34,7 @@ public final class HostMaps {
    * Loads the native library for netlink calls, and returns the error if that fails. The library is
    * first unpacked into the temporary directory.
    */
-  private static Optional<String> loadNetlinkLibrary() {
+  private static Optional<String> loadNetlinkLibraryOrReturnError() {
     try {
       NetlinkSocket.loadNativeLibrary();
       return Optional.empty();

@@ -73,7 +73,7 @@ final class NetlinkMaps implements NftMaps {
         "nftables",
         found -> {
           out.clear().beginMessage(GET_SET, NetlinkRequestBuilder.DUMP, 0, 0).endMessage();
-          return sendDumpRequest("nftables", found);
+          return requestDumpAndCheckRulesetUnchanged("nftables", found);
         });
   }
 
@@ -90,7 +90,7 @@ final class NetlinkMaps implements NftMaps {
               out.clear().beginMessage(GET_SET, 0, map.family(), 0);
               out.putString(NftSetDeclaration.TABLE_ATTRIBUTE, map.table());
               out.putString(NftSetDeclaration.NAME_ATTRIBUTE, map.map()).endMessage();
-              boolean unused = fetchObjectsAndCheckAllExist(name, found);
+              boolean unused = sendGetRequestsAndCheckAllFound(name, found);
               return true;
             })
         .stream()
@@ -102,30 +102,31 @@ final class NetlinkMaps implements NftMaps {
     long[] id = {0};
     out.clear().beginMessage(GET_GENERATION, 0, 0, 0).endMessage();
     boolean found =
-        fetchObjectsAndCheckAllExist(
+        sendGetRequestsAndCheckAllFound(
             "nftables", message -> id[0] = message.attributes().readNumber(GENERATION_ID));
     return found ? OptionalLong.of(id[0]) : OptionalLong.empty();
   }
 
   @Override
-  public Optional<TableRules> summarizeActiveRules(String table) throws IOException {
+  public Optional<NftTableRuleSummary> summarizeActiveRules(String table) throws IOException {
     MapName name = MapName.parse(table + " ").orElseThrow(() -> new NoSuchFileException(table));
     NetlinkRuleParser messages = new NetlinkRuleParser(name.family(), name.table());
     out.clear().beginMessage(GET_TABLE, NetlinkRequestBuilder.DUMP, name.family(), 0).endMessage();
-    sendDumpRequest(table, messages::parseTableMessage);
+    requestDumpAndCheckRulesetUnchanged(table, messages::parseTableMessage);
     out.clear().beginMessage(GET_CHAIN, NetlinkRequestBuilder.DUMP, name.family(), 0).endMessage();
-    sendDumpRequest(table, messages::parseChainMessage);
+    requestDumpAndCheckRulesetUnchanged(table, messages::parseChainMessage);
     out.clear().beginMessage(GET_RULE, NetlinkRequestBuilder.DUMP, name.family(), 0);
     out.putString(NetlinkRuleParser.TABLE, name.table()).endMessage();
-    sendDumpRequest(table, messages::parseRuleMessage);
-    for (String map : messages.mapsNeededToInterpretRules()) {
+    requestDumpAndCheckRulesetUnchanged(table, messages::parseRuleMessage);
+    for (String map : messages.mapsWhoseElementsMustBeFetched()) {
       out.clear();
       beginElementMessage(
               GET_ELEMENTS,
               NetlinkRequestBuilder.DUMP,
               new MapName(name.family(), name.table(), map))
           .endMessage();
-      sendDumpRequest(table + " " + map, message -> messages.parseMapElementsMessage(map, message));
+      requestDumpAndCheckRulesetUnchanged(
+          table + " " + map, message -> messages.parseMapElementsMessage(map, message));
     }
     return Optional.of(messages.summarizeActiveRules());
   }
@@ -164,7 +165,7 @@ final class NetlinkMaps implements NftMaps {
   public void list(MapShape map, Consumer<Element> each) throws IOException {
     out.clear();
     beginElementMessage(GET_ELEMENTS, NetlinkRequestBuilder.DUMP, MapName.of(map)).endMessage();
-    sendDumpRequest(
+    requestDumpAndCheckRulesetUnchanged(
         map.name(),
         message ->
             NftElementCodec.readElements(
@@ -184,7 +185,7 @@ final class NetlinkMaps implements NftMaps {
         out.endNested(list).endMessage();
       }
       long nowMs = System.currentTimeMillis();
-      if (!fetchObjectsAndCheckAllExist(
+      if (!sendGetRequestsAndCheckAllFound(
               map.name(),
               message -> NftElementCodec.readElements(message.attributes(), nowMs, found::add))
           && find(map.name()).isEmpty()) {
@@ -273,7 +274,7 @@ final class NetlinkMaps implements NftMaps {
   private Map<MapName, Long> readTableHandles() throws IOException {
     Map<MapName, Long> tables = new HashMap<>();
     out.clear().beginMessage(GET_TABLE, NetlinkRequestBuilder.DUMP, 0, 0).endMessage();
-    sendDumpRequest(
+    requestDumpAndCheckRulesetUnchanged(
         "nftables",
         message -> {
           String name = message.attributes().readString(TABLE_NAME);
@@ -289,7 +290,7 @@ final class NetlinkMaps implements NftMaps {
    * @param errorContext the subject to name in an error
    * @return whether all requested objects exist
    */
-  private boolean fetchObjectsAndCheckAllExist(
+  private boolean sendGetRequestsAndCheckAllFound(
       String errorContext, NetlinkSocket.ResponseHandler responseHandler) throws IOException {
     boolean[] all = {true};
     socket.sendAndReceive(
@@ -313,7 +314,7 @@ final class NetlinkMaps implements NftMaps {
    *
    * @return false if the ruleset changed during the dump
    */
-  private boolean sendDumpRequest(
+  private boolean requestDumpAndCheckRulesetUnchanged(
       String errorContext, NetlinkSocket.ResponseHandler responseHandler) throws IOException {
     boolean[] consistent = {true};
     socket.sendAndReceive(

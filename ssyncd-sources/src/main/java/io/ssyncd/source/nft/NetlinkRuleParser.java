@@ -59,7 +59,7 @@ final class NetlinkRuleParser {
 
   private final int tableFamily;
   private final String table;
-  private final ChainGraph graph = new ChainGraph();
+  private final NftChainGraph graph = new NftChainGraph();
 
   /** For each map that the rules depend on, the callbacks that process its elements. */
   private final Map<String, List<Consumer<NetlinkAttributes>>> elementReaders = new HashMap<>();
@@ -87,7 +87,8 @@ final class NetlinkRuleParser {
   void parseChainMessage(NetlinkMessages message) {
     NetlinkAttributes hook = message.attributes();
     if (isForThisTable(message) && hook.advanceTo(CHAIN_HOOK)) {
-      ChainGraph.Chain chain = graph.getOrCreateChain(message.attributes().readString(CHAIN_NAME));
+      NftChainGraph.Chain chain =
+          graph.getOrCreateChain(message.attributes().readString(CHAIN_NAME));
       chain.hooked = true;
       chain.natAtPrerouting =
           hook.nestedAttributes().readNumber(HOOK_NUMBER) == PREROUTING
@@ -100,7 +101,7 @@ final class NetlinkRuleParser {
     if (!isForThisTable(message) || !list.advanceTo(RULE_EXPRESSIONS)) {
       return;
     }
-    ChainGraph.Chain chain = graph.getOrCreateChain(message.attributes().readString(RULE_CHAIN));
+    NftChainGraph.Chain chain = graph.getOrCreateChain(message.attributes().readString(RULE_CHAIN));
     chain.hasRules = true;
     registers.clear();
     for (NetlinkAttributes each = list.nestedAttributes(); each.next(); ) {
@@ -113,7 +114,7 @@ final class NetlinkRuleParser {
     }
   }
 
-  private void parseExpression(String name, NetlinkAttributes data, ChainGraph.Chain chain) {
+  private void parseExpression(String name, NetlinkAttributes data, NftChainGraph.Chain chain) {
     switch (name) {
       case "dynset" -> chain.maps.add(data.nestedAttributes().readString(SET));
       case "lookup" -> parseLookupExpression(data, chain);
@@ -131,7 +132,7 @@ final class NetlinkRuleParser {
     }
   }
 
-  private void parseLookupExpression(NetlinkAttributes data, ChainGraph.Chain chain) {
+  private void parseLookupExpression(NetlinkAttributes data, NftChainGraph.Chain chain) {
     String map = data.nestedAttributes().readString(SET);
     chain.maps.add(map);
     NetlinkAttributes destination = data.nestedAttributes();
@@ -146,7 +147,7 @@ final class NetlinkRuleParser {
     }
   }
 
-  private void parseNatExpression(NetlinkAttributes data, ChainGraph.Chain chain) {
+  private void parseNatExpression(NetlinkAttributes data, NftChainGraph.Chain chain) {
     if (data.nestedAttributes().readNumber(NAT_TYPE) != DNAT) {
       chain.snat = true;
       return;
@@ -176,7 +177,7 @@ final class NetlinkRuleParser {
    * Records the NAT target of an iptables-nft rule. iptables-nft stores its targets by name instead
    * of as nat expressions.
    */
-  private void parseIptablesTarget(String name, ChainGraph.Chain chain) {
+  private void parseIptablesTarget(String name, NftChainGraph.Chain chain) {
     chain.snat |= name.equals("SNAT") || name.equals("MASQUERADE");
     if (name.equals("DNAT")) {
       chain.dnat4 |= tableFamily != IPV6;
@@ -190,7 +191,7 @@ final class NetlinkRuleParser {
    * the address.
    */
   private static void addBackendAddressToChain(
-      ChainGraph.Chain chain, Bytes value, int addressLength) {
+      NftChainGraph.Chain chain, Bytes value, int addressLength) {
     if (value.length() == 0) {
       // Skip a map element that has no value. Such an element only marks the end of a key range.
       return;
@@ -210,13 +211,13 @@ final class NetlinkRuleParser {
    * Returns the named and anonymous maps whose elements are needed to interpret the rules parsed so
    * far.
    */
-  Set<String> mapsNeededToInterpretRules() {
+  Set<String> mapsWhoseElementsMustBeFetched() {
     return elementReaders.keySet();
   }
 
   /**
    * Parses a netlink message that lists the elements of a map that the table's rules refer to.
-   * {@link #mapsNeededToInterpretRules} returns the names of those maps.
+   * {@link #mapsWhoseElementsMustBeFetched} returns the names of those maps.
    */
   void parseMapElementsMessage(String map, NetlinkMessages message) {
     NetlinkAttributes list = message.attributes();
@@ -251,7 +252,7 @@ final class NetlinkRuleParser {
     return message.attributes().readString(TABLE).equals(table);
   }
 
-  TableRules summarizeActiveRules() {
+  NftTableRuleSummary summarizeActiveRules() {
     return graph.summarizeActiveRules();
   }
 }

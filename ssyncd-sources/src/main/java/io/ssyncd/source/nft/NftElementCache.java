@@ -125,11 +125,11 @@ final class NftElementCache {
     expiriesMs[index] = ms;
   }
 
-  long reportedExpiryMs(int index) {
+  long lastReplicatedExpiryMs(int index) {
     return reportedExpiriesMs[index];
   }
 
-  void setReportedExpiryMs(int index, long ms) {
+  void setLastReplicatedExpiryMs(int index, long ms) {
     reportedExpiriesMs[index] = ms;
   }
 

@@ -127,14 +127,14 @@ final class NftElementCodec {
         int offset = requests.position() + error.rejectedAttributeOffset();
         NetlinkAttributes attributes = requests.attributes();
         return attributes.advanceTo(LIST)
-            ? findRejectedKey(attributes.nestedAttributes(), offset)
+            ? findKeyOfElementAtOffset(attributes.nestedAttributes(), offset)
             : null;
       }
     }
     return null;
   }
 
-  private static @Nullable Bytes findRejectedKey(NetlinkAttributes items, int offset) {
+  private static @Nullable Bytes findKeyOfElementAtOffset(NetlinkAttributes items, int offset) {
     while (items.next()) {
       if (items.position() == offset) {
         Element element = readElement(items.nestedAttributes(), 0);

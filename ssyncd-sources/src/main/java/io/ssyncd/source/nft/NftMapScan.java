@@ -43,11 +43,11 @@ final class NftMapScan {
    * @return false if the map was removed or re-created; its missing elements must then not be
    *     replicated as deletions
    */
-  boolean scanWholeMap(NftMaps kernelMaps) throws IOException {
+  boolean scanAllAndCheckMapStillExists(NftMaps kernelMaps) throws IOException {
     MapShape shape = map.shape();
     map.beginScan();
     kernelMaps.list(shape, this::onElement);
-    boolean same = lookUpCachedElementsMissedByScan(kernelMaps, Long.MAX_VALUE);
+    boolean same = lookUpUnseenAndCheckMapStillExists(kernelMaps, Long.MAX_VALUE);
     if (same) {
       map.endScan();
     }
@@ -60,14 +60,14 @@ final class NftMapScan {
    *
    * @return false if the map was removed or re-created
    */
-  boolean lookUpElementsThatExpireSoon(NftMaps kernelMaps) throws IOException {
-    map.beginExpiryCheck();
-    return lookUpCachedElementsMissedByScan(
+  boolean lookUpExpiringAndCheckMapStillExists(NftMaps kernelMaps) throws IOException {
+    map.beginLookupOfExpiringElements();
+    return lookUpUnseenAndCheckMapStillExists(
         kernelMaps,
         map.nowIgnoringBackwardClockStepsMs() + map.estimatedElementLifetimeMs() * 3 / 4);
   }
 
-  private boolean lookUpCachedElementsMissedByScan(NftMaps kernelMaps, long expiringByMs)
+  private boolean lookUpUnseenAndCheckMapStillExists(NftMaps kernelMaps, long expiringByMs)
       throws IOException {
     MapShape shape = map.shape();
     List<Bytes> missing = map.keysNotSeenInThisScan(LOOKUP_BATCH_SIZE, expiringByMs);
@@ -77,7 +77,7 @@ final class NftMapScan {
       if (now.isEmpty() || !now.get().identity().equals(shape.identity())) {
         return false;
       }
-      changed |= map.removeElementsNotSeenInThisScan(missing);
+      changed |= map.replicateDeletionOfVanishedElements(missing);
       missing = map.keysNotSeenInThisScan(LOOKUP_BATCH_SIZE, expiringByMs);
     }
     return true;
@@ -89,10 +89,10 @@ final class NftMapScan {
           "the scan of the nftables map was cancelled because this member stopped replicating its"
               + " changes");
     }
-    changed |= map.onElementSeen(element, clockSetbackMs);
+    changed |= map.recordElementAndReplicateIfChanged(element, clockSetbackMs);
   }
 
-  boolean hasReportedChanges() {
+  boolean hasSubmittedChangesForReplication() {
     return changed;
   }
 }

@@ -60,8 +60,8 @@ final class NftMapTracker {
    * Element flag: the kernel's element is outdated, because the cluster has deleted its record or
    * holds a newer version. The element is not replicated until a packet refreshes it.
    *
-   * <p>For a flagged element, {@link NftElementCache#reportedExpiryMs} stores when the element was
-   * flagged, instead of an expiry time.
+   * <p>For a flagged element, {@link NftElementCache#lastReplicatedExpiryMs} stores when the
+   * element was flagged, instead of an expiry time.
    */
   private static final int OUTDATED = 4;
 
@@ -119,14 +119,14 @@ final class NftMapTracker {
   /** Starts a scan of the whole map. */
   synchronized void beginScan() {
     permanentElements = 0;
-    beginExpiryCheck();
+    beginLookupOfExpiringElements();
   }
 
   /**
    * Starts an expiry check, which looks up the cached elements that expire soon instead of listing
    * the whole map. Marks all cached elements as not yet seen.
    */
-  synchronized void beginExpiryCheck() {
+  synchronized void beginLookupOfExpiringElements() {
     for (int i = 0; i < known.size(); i++) {
       known.clearFlag(i, SEEN);
     }
@@ -150,7 +150,7 @@ final class NftMapTracker {
    * Makes the next scan compare all elements with the replicated state. Called after a full ingest
    * queue has dropped changes.
    */
-  synchronized void requestResync() {
+  synchronized void compareWithReplicatedStateOnNextScan() {
     compareWithCluster = true;
   }
 
@@ -183,7 +183,7 @@ final class NftMapTracker {
    * @param clockSetbackMs the sum of all backward steps of this host's wall clock
    * @return whether a change was reported to the cluster
    */
-  synchronized boolean onElementSeen(Element element, long clockSetbackMs) {
+  synchronized boolean recordElementAndReplicateIfChanged(Element element, long clockSetbackMs) {
     if (element.endMs() == 0) {
       // An element that never expires is static configuration and is not replicated. Do not set its
       // SEEN flag. The scan then treats the element as absent, and deletes any record that was
@@ -199,8 +199,8 @@ final class NftMapTracker {
       known.setExpiryMs(index, endMs);
     }
     boolean shouldReport;
-    if (isNew && staleCheckScansLeft > 0 && isStaleLeftoverFromBeforeFirstScan(element, endMs)) {
-      shouldReport = skipOutdatedElement(index);
+    if (isNew && staleCheckScansLeft > 0 && wasAlreadyOutdatedAtFirstScan(element, endMs)) {
+      shouldReport = markOutdatedAndReturnFalse(index);
     } else if (compareWithCluster && !known.hasFlag(index, SEEN | OUTDATED)) {
       shouldReport = shouldReplaceReplicatedRecord(index, element, endMs);
     } else {
@@ -209,7 +209,7 @@ final class NftMapTracker {
     known.setFlag(index, SEEN);
     if (shouldReport) {
       known.clearFlag(index, OUTDATED);
-      known.setReportedExpiryMs(index, known.expiryMs(index));
+      known.setLastReplicatedExpiryMs(index, known.expiryMs(index));
       NftEntry entry = toEntry(element, known.expiryMs(index));
       lifetimeMs = shape.timeoutMs() > 0 ? lifetimeMs : entry.lifeMs();
       return reporter.put(entry.toRecord());
@@ -236,12 +236,12 @@ final class NftMapTracker {
       known.setExpiryMs(index, expiryMs);
     }
     if (known.hasFlag(index, OUTDATED)) {
-      return toEntry(element, expiryMs).usedMs() > known.reportedExpiryMs(index);
+      return toEntry(element, expiryMs).usedMs() > known.lastReplicatedExpiryMs(index);
     }
-    long unreportedMs = Math.abs(known.expiryMs(index) - known.reportedExpiryMs(index));
+    long unreportedMs = Math.abs(known.expiryMs(index) - known.lastReplicatedExpiryMs(index));
     return unreportedMs > EXPIRY_TOLERANCE_MS
         && (!moved && !earlier
-            || unreportedMs > refreshReplicationThresholdMs(toEntry(element, expiryMs)));
+            || unreportedMs > minExpiryExtensionToReplicateMs(toEntry(element, expiryMs)));
   }
 
   /**
@@ -260,17 +260,17 @@ final class NftMapTracker {
       return !beforeFirstScan
           || !(wasDeletedInClusterAfterLastLocalUse(record)
               || wasMapClearedOrPurgedAfterLastUse(record))
-          || skipOutdatedElement(index);
+          || markOutdatedAndReturnFalse(index);
     }
     long replicatedEndMs = expiryMsOf(replicated, local);
     long later = expiryMs - replicatedEndMs;
     if (beforeFirstScan && later < -EXPIRY_TOLERANCE_MS) {
-      return skipOutdatedElement(index);
+      return markOutdatedAndReturnFalse(index);
     }
-    known.setReportedExpiryMs(index, replicatedEndMs);
+    known.setLastReplicatedExpiryMs(index, replicatedEndMs);
     return !record.sameTarget(replicated)
         || later < -EXPIRY_TOLERANCE_MS
-        || later > refreshReplicationThresholdMs(local);
+        || later > minExpiryExtensionToReplicateMs(local);
   }
 
   /**
@@ -286,7 +286,7 @@ final class NftMapTracker {
    * <p>This check runs only for {@link #STALE_CHECK_SCANS} scans, because it would also reject an
    * element that an operator adds with an old expiry time.
    */
-  private boolean isStaleLeftoverFromBeforeFirstScan(Element element, long expiryMs) {
+  private boolean wasAlreadyOutdatedAtFirstScan(Element element, long expiryMs) {
     NftEntry local = toEntry(element, expiryMs);
     if (local.usedMs() + EXPIRY_TOLERANCE_MS >= firstScanEndMs) {
       return false;
@@ -314,9 +314,9 @@ final class NftMapTracker {
         .orElse(replicatedRecord.usedMs() + localElement.lifeMs());
   }
 
-  private boolean skipOutdatedElement(int index) {
+  private boolean markOutdatedAndReturnFalse(int index) {
     known.setFlag(index, OUTDATED);
-    known.setReportedExpiryMs(index, nowIgnoringBackwardClockStepsMs());
+    known.setLastReplicatedExpiryMs(index, nowIgnoringBackwardClockStepsMs());
     return false;
   }
 
@@ -343,7 +343,7 @@ final class NftMapTracker {
    * expiry time is replicated. This threshold limits the Raft log traffic that an active client
    * causes.
    */
-  private long refreshReplicationThresholdMs(NftEntry localEntry) {
+  private long minExpiryExtensionToReplicateMs(NftEntry localEntry) {
     return Math.max(EXPIRY_TOLERANCE_MS, localEntry.lifeMs() * refreshPercent / 100);
   }
 
@@ -390,7 +390,7 @@ final class NftMapTracker {
    *
    * @return whether any deletion was submitted for replication
    */
-  synchronized boolean removeElementsNotSeenInThisScan(List<Bytes> keys) {
+  synchronized boolean replicateDeletionOfVanishedElements(List<Bytes> keys) {
     boolean reported = false;
     for (Bytes key : keys) {
       int index = known.find(key);
@@ -405,7 +405,7 @@ final class NftMapTracker {
   }
 
   /** Deletes an expired record from the cluster, unless the local map still has its element. */
-  synchronized void deleteExpiredRecordUnlessInLocalMap(OpaqueKey key) {
+  synchronized void deleteFromClusterUnlessInLocalMap(OpaqueKey key) {
     boolean isHere =
         NftEntry.keyType(key).equals(Optional.of(shape.key()))
             && known.find(shape.key().swapMarks(NftEntry.registers(key))) >= 0;

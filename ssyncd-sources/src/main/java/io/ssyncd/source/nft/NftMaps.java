@@ -60,7 +60,7 @@ public interface NftMaps extends Closeable {
    * @param table {@code FAMILY TABLE}
    * @return empty if this implementation cannot read rules
    */
-  default Optional<TableRules> summarizeActiveRules(String table) throws IOException {
+  default Optional<NftTableRuleSummary> summarizeActiveRules(String table) throws IOException {
     return Optional.empty();
   }
 

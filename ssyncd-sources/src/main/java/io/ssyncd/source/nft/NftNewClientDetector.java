@@ -64,7 +64,7 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
     flows.incrementAndGet();
     for (NftMapTracker map : registry.allTrackers()) {
       List<Bytes> unknown =
-          FlowKeys.candidateKeys(map.shape().key(), flow).stream()
+          ConnectionMapKeys.candidateKeys(map.shape().key(), flow).stream()
               .filter(map::isElementUncachedOrExpired)
               .toList();
       if (!unknown.isEmpty()) {
@@ -86,7 +86,7 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
       }
       long behindMs = clock.behindMillis();
       for (Element element : from.get(map.shape(), keys)) {
-        boolean unused = map.onElementSeen(element, behindMs);
+        boolean unused = map.recordElementAndReplicateIfChanged(element, behindMs);
       }
     } catch (IOException e) {
       log.debug(

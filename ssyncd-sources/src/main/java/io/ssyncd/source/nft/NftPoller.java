@@ -112,7 +112,7 @@ final class NftPoller implements Runnable {
    * Returns the CPU cost and scan interval of the map that is most expensive to scan. May be called
    * from any thread.
    */
-  PollSchedule.Pace scanTimingOfMostExpensiveMap() {
+  PollSchedule.Pace scanCostAndIntervalOfCostliestMap() {
     return pace;
   }
 
@@ -137,7 +137,7 @@ final class NftPoller implements Runnable {
         if (wake.tryAcquire(nanosUntilNextPoll(System.nanoTime()), TimeUnit.NANOSECONDS)) {
           wake.drainPermits();
         }
-        pollAndHandleErrors();
+        pollOnceAndReportFailures();
       }
     } catch (InterruptedException e) {
       log.warn("The thread that scans the nftables maps was interrupted and exits.");
@@ -167,11 +167,11 @@ final class NftPoller implements Runnable {
    * Polls once and catches all failures, so that neither a bug nor an unresponsive kernel ends the
    * thread.
    */
-  private void pollAndHandleErrors() {
+  private void pollOnceAndReportFailures() {
     try {
       if (resyncWanted) {
         resyncWanted = false;
-        registry.allTrackers().forEach(NftMapTracker::requestResync);
+        registry.allTrackers().forEach(NftMapTracker::compareWithReplicatedStateOnNextScan);
         reporter.resume();
       }
       if (!reporter.isDropped()) {
@@ -246,7 +246,10 @@ final class NftPoller implements Runnable {
       NftMaps from = openMapsIfNeeded();
       long begin = cpuOrElapsedTimeNanos(from);
       NftMapScan scan = new NftMapScan(map, clock.behindMillis(), () -> stopped);
-      boolean same = fullScan ? scan.scanWholeMap(from) : scan.lookUpElementsThatExpireSoon(from);
+      boolean same =
+          fullScan
+              ? scan.scanAllAndCheckMapStillExists(from)
+              : scan.lookUpExpiringAndCheckMapStillExists(from);
       long cost = cpuOrElapsedTimeNanos(from) - begin;
       long now = System.nanoTime();
       map.scheduleExpiryCheck(now, cost);
@@ -256,7 +259,7 @@ final class NftPoller implements Runnable {
         schedule.busy(name, now);
       } else if (fullScan) {
         health.look();
-        schedule.read(name, now, cost, scan.hasReportedChanges());
+        schedule.read(name, now, cost, scan.hasSubmittedChangesForReplication());
         health.pause(name, schedule.pauseNanos(name));
         updateMapFullWarning(map);
       }
@@ -286,7 +289,7 @@ final class NftPoller implements Runnable {
    * unavailable.
    */
   private static long cpuOrElapsedTimeNanos(NftMaps maps) {
-    return maps instanceof NftProgramMaps ? System.nanoTime() : ProcessorTime.nanos();
+    return maps instanceof CommandLineNftMaps ? System.nanoTime() : ProcessorTime.nanos();
   }
 
   private void updateMapFullWarning(NftMapTracker map) {
@@ -311,7 +314,7 @@ final class NftPoller implements Runnable {
     if (now == null) {
       now = opener.open();
       maps = now;
-      if (now instanceof NftProgramMaps) {
+      if (now instanceof CommandLineNftMaps) {
         String why = HostMaps.withoutNetlink().orElse("");
         String text =
             "Netlink is unavailable, so ssyncd reads the nftables maps with the nft program, which"

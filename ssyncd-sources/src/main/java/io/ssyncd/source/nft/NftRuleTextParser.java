@@ -16,8 +16,8 @@ final class NftRuleTextParser {
   private static final Pattern QUOTED = Pattern.compile("\"[^\"]*\"");
 
   private final String family;
-  private final ChainGraph graph = new ChainGraph();
-  private ChainGraph.@Nullable Chain chain;
+  private final NftChainGraph graph = new NftChainGraph();
+  private NftChainGraph.@Nullable Chain chain;
 
   /** Creates a parser for a table of the given family, such as {@code inet}. */
   NftRuleTextParser(String family) {
@@ -37,7 +37,7 @@ final class NftRuleTextParser {
     }
   }
 
-  private void parseStatement(String text, ChainGraph.Chain targetChain) {
+  private void parseStatement(String text, NftChainGraph.Chain targetChain) {
     Matcher hook = HOOK.matcher(text);
     if (hook.matches()) {
       targetChain.hooked = true;
@@ -61,7 +61,7 @@ final class NftRuleTextParser {
     }
   }
 
-  TableRules summarizeActiveRules() {
+  NftTableRuleSummary summarizeActiveRules() {
     return graph.summarizeActiveRules();
   }
 }

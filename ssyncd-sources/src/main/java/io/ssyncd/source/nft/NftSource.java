@@ -13,7 +13,7 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.polled.PollSchedule;
 import io.ssyncd.source.polled.SourceHealth;
-import io.ssyncd.source.polled.StandbyAdapter;
+import io.ssyncd.source.polled.StandbyIntakeAdapter;
 import io.ssyncd.source.polled.WriteBack;
 import java.time.Duration;
 import java.util.List;
@@ -125,7 +125,7 @@ public final class NftSource implements SessionSource {
   @Override
   public synchronized void startReportingChangesOnFollower(StandbyIntake intake, long sinceMs) {
     Intake packets =
-        new StandbyAdapter(
+        new StandbyIntakeAdapter(
             intake,
             sinceMs,
             element ->
@@ -197,7 +197,7 @@ public final class NftSource implements SessionSource {
   public List<Figure> figures() {
     NftPoller current = poller;
     PollSchedule.Pace pace =
-        current == null ? PollSchedule.Pace.NONE : current.scanTimingOfMostExpensiveMap();
+        current == null ? PollSchedule.Pace.NONE : current.scanCostAndIntervalOfCostliestMap();
     return List.of(
         Figure.counter(
             "nft_new_flows", "Number of new flows that conntrack reported.", newFlows.get()),

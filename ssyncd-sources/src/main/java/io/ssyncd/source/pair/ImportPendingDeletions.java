@@ -58,9 +58,9 @@ final class ImportPendingDeletions {
 
   /**
    * Returns the keys whose delay has elapsed. They stay pending until {@link
-   * #removeProcessedDeletion} or {@link #discardGroup} is called.
+   * #removeProcessedDeletion} or {@link #discardAllInServiceOrTable} is called.
    */
-  List<SessionKey> dueKeys(long nowMs) {
+  List<SessionKey> keysDueForDeletion(long nowMs) {
     List<SessionKey> now = new ArrayList<>();
     pending.forEach(
         (key, one) -> {
@@ -86,7 +86,7 @@ final class ImportPendingDeletions {
   }
 
   /** Returns the number of pending deletions in one Pound service or xt_recent table. */
-  int countIn(ImportRecordGroup group) {
+  int countInServiceOrTable(ImportRecordGroup group) {
     return countByGroup.getOrDefault(group, 0);
   }
 
@@ -104,7 +104,7 @@ final class ImportPendingDeletions {
    * Discards the pending deletions of one Pound service or xt_recent table, and returns their
    * number.
    */
-  int discardGroup(ImportRecordGroup group) {
+  int discardAllInServiceOrTable(ImportRecordGroup group) {
     int before = pending.size();
     pending.keySet().removeIf(key -> ImportRecordGroup.of(key).equals(group));
     countByGroup.remove(group);

@@ -357,7 +357,7 @@ public final class ImportRun {
         importer.importedKeys().countsByScope(),
         dump.endReason() == DumpEnd.How.NOT_YET
             ? 0
-            : importer.importedKeys().countKeysLastReceivedBefore(importer.connectionCount()),
+            : importer.importedKeys().countKeysNotResentSinceConnection(importer.connectionCount()),
         importer.receivedClearFrameCount(),
         importer.timestampConversionReport(),
         into.refused());

@@ -85,7 +85,7 @@ final class LegacyFrameImporter {
   }
 
   void discardPendingDeletions() {
-    for (SessionKey key : pendingDeletions.dueKeys(Long.MAX_VALUE)) {
+    for (SessionKey key : pendingDeletions.keysDueForDeletion(Long.MAX_VALUE)) {
       countersFor(key).kept++;
     }
     int unused = pendingDeletions.discardAll();
@@ -130,7 +130,7 @@ final class LegacyFrameImporter {
     cancelDeletion(key);
     HttpSession session = sessions.toSessionIfChanged(frame, isLiveUpdate);
     if (session == null) {
-      countUnchangedRecordAsImported(key);
+      addUnchangedRecordToImportedKeys(key);
       return;
     }
     submitMutationBlocking(PoundSessionImporter.toPutMutation(session));
@@ -157,7 +157,7 @@ final class LegacyFrameImporter {
       submitMutationBlocking(new Mutation.Put(entry));
       countRecordAsAddedOrUpdated(key);
     } else {
-      countUnchangedRecordAsImported(key);
+      addUnchangedRecordToImportedKeys(key);
     }
   }
 
@@ -179,14 +179,14 @@ final class LegacyFrameImporter {
    * Adds an unchanged record to the set of imported records, although its frame was skipped. Does
    * nothing if the record was never imported and the cluster does not have it.
    */
-  private void countUnchangedRecordAsImported(SessionKey key) {
+  private void addUnchangedRecordToImportedKeys(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicatedRecord(key) != null) {
       boolean unused = importedKeys.add(key, connection);
     }
   }
 
   private void onDeletion(SessionKey key, DeletionTiming timing) throws ImportOverException {
-    boolean waits = key instanceof RecentKey recent && entries.isTracked(recent);
+    boolean waits = key instanceof RecentKey recent && entries.hasJiffiesTimestampsFor(recent);
     if (keyMapper.findReplicatedRecord(key) == null && !importedKeys.contains(key) && !waits) {
       countersFor(key).unchanged++;
       return;
@@ -248,14 +248,14 @@ final class LegacyFrameImporter {
    * Applies the pending deletions whose delay has elapsed. Must be called several times a second.
    */
   void applyDueDeletions() throws ImportOverException {
-    for (SessionKey key : pendingDeletions.dueKeys(clock.steadyMillis())) {
+    for (SessionKey key : pendingDeletions.keysDueForDeletion(clock.steadyMillis())) {
       ImportRecordGroup part = ImportRecordGroup.of(key);
-      int waiting = pendingDeletions.countIn(part);
+      int waiting = pendingDeletions.countInServiceOrTable(part);
       if (waiting == 0) {
         continue;
       }
       if (waiting > 1 && importedKeys.count(part) <= waiting) {
-        countersFor(key).kept += pendingDeletions.discardGroup(part);
+        countersFor(key).kept += pendingDeletions.discardAllInServiceOrTable(part);
       } else if (wasUsedInClusterLaterThanOnMaster(key)) {
         pendingDeletions.removeProcessedDeletion(key);
         countersFor(key).kept++;
@@ -279,7 +279,7 @@ final class LegacyFrameImporter {
     for (RecentKey key : entries.keysAwaitingTimestampConversion()) {
       replicateIfChanged(key, entries.toEntryIfChanged(key));
     }
-    for (RecentEntry entry : entries.collectEntriesWithCorrectedTimestamps()) {
+    for (RecentEntry entry : entries.recomputeTimestampsAndListChangedEntries()) {
       submitMutationBlocking(new Mutation.Put(entry));
     }
   }
@@ -314,13 +314,13 @@ final class LegacyFrameImporter {
         jiffies.jiffiesPerSecond(),
         jiffies.measuredJiffiesPerSecond(),
         jiffies.hasTimestampFromLiveUpdate(),
-        sessions.minSessionAgeAtArrivalMs());
+        sessions.estimatedLegacyMasterClockLagMs());
   }
 
   SortedMap<Kind, ImportReport.Counts> counts() {
     SortedMap<Kind, ImportReport.Counts> counts = new TreeMap<>();
     long heldEntries =
-        pendingDeletions.dueKeys(Long.MAX_VALUE).stream()
+        pendingDeletions.keysDueForDeletion(Long.MAX_VALUE).stream()
             .filter(key -> key instanceof RecentKey)
             .count();
     counts.put(Kind.HTTP, sessions.counters.toCounts(pendingDeletions.size() - heldEntries));

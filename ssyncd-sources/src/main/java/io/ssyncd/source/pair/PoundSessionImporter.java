@@ -51,7 +51,7 @@ final class PoundSessionImporter {
         || masterLastAccessMs.containsKey(session.key())) {
       masterLastAccessMs.put(session.key(), session.lastAccessMs());
     }
-    long ttlMs = ttlMs(session.key());
+    long ttlMs = configuredSessionTtlMsOrZero(session.key());
     if (isExpired(session, ttlMs, now)) {
       counters.expired++;
       return null;
@@ -102,7 +102,7 @@ final class PoundSessionImporter {
    */
   boolean hasExpired(HttpKey key) {
     return keyMapper.findReplicatedRecord(key) instanceof HttpSession known
-        && isExpired(known, ttlMs(key), clock.millis());
+        && isExpired(known, configuredSessionTtlMsOrZero(key), clock.millis());
   }
 
   private boolean isExpired(HttpSession session, long ttlMs, long nowMs) {
@@ -130,7 +130,7 @@ final class PoundSessionImporter {
         || service != null && service.backends().size() > ID_VALUES;
   }
 
-  private long ttlMs(HttpKey key) {
+  private long configuredSessionTtlMsOrZero(HttpKey key) {
     FarmConfig config = farmConfig(key.farm());
     return config == null ? 0 : config.ttl(key).map(ttl -> ttl.toMillis()).orElse(0L);
   }
@@ -149,7 +149,7 @@ final class PoundSessionImporter {
    * is the smallest difference between the arrival time of a live session update and its timestamp.
    * Empty before the first live update.
    */
-  OptionalLong minSessionAgeAtArrivalMs() {
+  OptionalLong estimatedLegacyMasterClockLagMs() {
     return lagMs == Long.MAX_VALUE ? OptionalLong.empty() : OptionalLong.of(lagMs);
   }
 

@@ -122,7 +122,7 @@ final class RecentEntryImporter {
           new EntryWithJiffiesTimestamps(
               frame.ttl(), orderTimestampsOldestFirst(frame.jiffies(), frame.index()));
     }
-    return convertIfChanged(frame.key(), row);
+    return toWallClockEntryIfChanged(frame.key(), row);
   }
 
   /**
@@ -132,7 +132,7 @@ final class RecentEntryImporter {
    */
   @Nullable RecentEntry toEntryIfChanged(RecentKey key) {
     EntryWithJiffiesTimestamps row = rawEntries.get(key);
-    return row == null ? null : convertIfChanged(key, row);
+    return row == null ? null : toWallClockEntryIfChanged(key, row);
   }
 
   /** Returns the keys of the dump entries that have not been converted yet. */
@@ -151,7 +151,7 @@ final class RecentEntryImporter {
    * Returns the entries to replicate again, because a better estimate of the master's jiffies
    * counter has changed their times.
    */
-  List<RecentEntry> collectEntriesWithCorrectedTimestamps() {
+  List<RecentEntry> recomputeTimestampsAndListChangedEntries() {
     long now = clock.millis();
     List<RecentEntry> again = new ArrayList<>();
     rawEntries.forEach(
@@ -161,7 +161,7 @@ final class RecentEntryImporter {
               && row.connection >= firstConnectionSinceReboot
               && reported.equals(table.get(key))) {
             RecentEntry better = toWallClockEntry(key, row, now);
-            if (!isWithinTolerance(better, reported)) {
+            if (!areEqualWithinLastSeenTolerance(better, reported)) {
               row.reported = better;
               again.add(better);
             }
@@ -194,16 +194,17 @@ final class RecentEntryImporter {
     return row;
   }
 
-  private @Nullable RecentEntry convertIfChanged(RecentKey key, EntryWithJiffiesTimestamps row) {
+  private @Nullable RecentEntry toWallClockEntryIfChanged(
+      RecentKey key, EntryWithJiffiesTimestamps row) {
     row.deferred = false;
     RecentEntry entry = toWallClockEntry(key, row, clock.millis());
     RecentEntry reported = row.reported;
-    if (reported != null && isWithinTolerance(entry, reported)) {
+    if (reported != null && areEqualWithinLastSeenTolerance(entry, reported)) {
       counters.unchanged++;
       return null;
     }
     if (table.get(key) instanceof RecentEntry known && !known.equals(reported)) {
-      if (isWithinTolerance(entry, known)) {
+      if (areEqualWithinLastSeenTolerance(entry, known)) {
         row.reported = known;
         counters.unchanged++;
         return null;
@@ -225,7 +226,7 @@ final class RecentEntryImporter {
     return new RecentEntry(key, row.ttl, times);
   }
 
-  private static boolean isWithinTolerance(RecentEntry one, RecentEntry other) {
+  private static boolean areEqualWithinLastSeenTolerance(RecentEntry one, RecentEntry other) {
     return one.stamps() == other.stamps()
         && one.ttl() == other.ttl()
         && Math.abs(one.lastSeenMs() - other.lastSeenMs()) <= TOLERANCE_MS;
@@ -235,7 +236,7 @@ final class RecentEntryImporter {
    * Returns whether this importer still stores the raw jiffies timestamps that the legacy master
    * sent for the xt_recent entry.
    */
-  boolean isTracked(RecentKey key) {
+  boolean hasJiffiesTimestampsFor(RecentKey key) {
     return rawEntries.containsKey(key);
   }
 

@@ -132,7 +132,7 @@ public final class PollSchedule {
     timing.lastScanNanos = now;
     if (timing.hinted) {
       timing.hinted = false;
-      timing.nextHintAllowedNanos = now + minEarlyScanIntervalNanos();
+      timing.nextHintAllowedNanos = now + minEventTriggeredScanIntervalNanos();
     }
     timing.unchangedScans = changed ? 0 : Math.min(QUIET_SCANS, timing.unchangedScans + 1);
     timing.due = now + scanIntervalNanos(timing);
@@ -191,7 +191,7 @@ public final class PollSchedule {
    * suggests that a table has changed. At this interval, early scans use at most {@link
    * #HINT_SHARE} of one CPU.
    */
-  private long minEarlyScanIntervalNanos() {
+  private long minEventTriggeredScanIntervalNanos() {
     double all = 0;
     for (TableScanState each : tables.values()) {
       all += each.scanCostNanos() <= CHEAP_NANOS ? each.scanCostNanos() : 0;

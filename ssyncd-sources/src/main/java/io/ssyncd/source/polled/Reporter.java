@@ -53,7 +53,7 @@ public final class Reporter {
    * for replication.
    */
   public boolean isStandby() {
-    return intake instanceof StandbyAdapter;
+    return intake instanceof StandbyIntakeAdapter;
   }
 
   /**

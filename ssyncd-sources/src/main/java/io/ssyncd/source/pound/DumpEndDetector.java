@@ -139,7 +139,7 @@ final class DumpEndDetector {
    * @param bytesRead the number of bytes read, or 0
    * @return the dump if it is now complete, otherwise null
    */
-  @Nullable Dump advanceAndReturnCompletedDump(int bytesRead, long nowNanos, DumpSocket socket)
+  @Nullable Dump pollForCompletedDump(int bytesRead, long nowNanos, DumpSocket socket)
       throws IOException {
     if (bytesRead > 0) {
       lastBytesNanos = nowNanos;
@@ -147,7 +147,7 @@ final class DumpEndDetector {
     }
     switch (step) {
       case REQUESTED -> sendEndMarkerOncePoundHasReadRequest(nowNanos, socket);
-      case MARKER_SENT -> startDrainingOncePoundHasReadEndMarker(socket);
+      case MARKER_SENT -> startFinalPhaseIfPoundHasReadEndMarker(socket);
       default -> {}
     }
     boolean drained = step == DumpPhase.DRAINING && remaining <= 0;
@@ -178,7 +178,7 @@ final class DumpEndDetector {
     }
   }
 
-  private void startDrainingOncePoundHasReadEndMarker(DumpSocket socket) {
+  private void startFinalPhaseIfPoundHasReadEndMarker(DumpSocket socket) {
     OptionalInt unsent = socket.sendQueueBytes();
     // An empty send queue normally means that Pound has read the end marker. The kernel also
     // empties the queue if Pound dies, so check afterwards that the connection is still open.

@@ -80,7 +80,7 @@ final class FarmConfigReader {
             globalBackends.addAll(global.backends());
           }
         }
-        case "ignorecase" -> ignoreCase = line.isArgumentEqualToOne();
+        case "ignorecase" -> ignoreCase = line.lenientBooleanArgument();
         default -> skipDirective(line, null);
       }
     }
@@ -128,7 +128,7 @@ final class FarmConfigReader {
     }
     requireDirective(!address.isEmpty(), block, "Address");
     requireDirective(port != 0, block, "Port");
-    digest.addListenerAfterItsServices(port);
+    digest.addListenerWithPendingServices(port);
     String host = address.indexOf(':') < 0 ? address : "[" + address + "]";
     for (int s = 0; s < services.size(); s++) {
       ParsedService each = services.get(s);
@@ -185,8 +185,8 @@ final class FarmConfigReader {
             requests.add(parseOrUrlsBlock(line) + (serviceIgnoreCase ? " in any case" : ""));
         case "url" -> requests.add(line.normalized() + (serviceIgnoreCase ? " in any case" : ""));
         case "headrequire", "headdeny" -> requests.add(line.normalized());
-        case "disabled" -> disabled = line.isArgumentEqualToOne();
-        case "ignorecase" -> serviceIgnoreCase = line.isArgumentEqualToOne();
+        case "disabled" -> disabled = line.lenientBooleanArgument();
+        case "ignorecase" -> serviceIgnoreCase = line.lenientBooleanArgument();
         default -> skipDirective(line, block);
       }
     }

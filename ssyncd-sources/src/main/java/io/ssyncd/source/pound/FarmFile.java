@@ -161,7 +161,7 @@ public final class FarmFile {
   }
 
   /** Returns the farm's name exactly as Pound uses it; see {@link FarmConfig#name}. */
-  String nameInPound() {
+  String farmNameAsPoundSpellsIt() {
     FarmConfig config = config();
     return config == null ? farm : config.name();
   }

@@ -111,7 +111,7 @@ final class LoadedPoundConfigTracker {
             ? null
             : cache
                 .flatMap(copy -> copy.load(monitor))
-                .map(this::preferEquivalentConfigReadFromPoundCfg)
+                .map(this::preferPoundCfgOverEquivalentCachedCopy)
                 .orElse(null);
     if (found == null) {
       boolean forked = monitor != null && !monitor.equals(peer.process());
@@ -129,7 +129,7 @@ final class LoadedPoundConfigTracker {
    * cached copy if there is none. Messages then show the path of pound.cfg instead of the path of
    * the cache file.
    */
-  private PoundFarm preferEquivalentConfigReadFromPoundCfg(PoundFarm cachedConfig) {
+  private PoundFarm preferPoundCfgOverEquivalentCachedCopy(PoundFarm cachedConfig) {
     return versions.stream()
         .map(ConfigVersion::farm)
         .filter(cachedConfig::isEquivalentTo)

@@ -32,13 +32,14 @@ public final class MaintenanceLink {
   private final Optional<Path> file;
   private volatile @Nullable Bytes overrides;
   private volatile @Nullable Warning failure;
-  private volatile @Nullable AppliedOverrides applied;
+  private volatile @Nullable AppliedEnableDisableOverrides applied;
 
   /**
    * The services and backends that operators have manually disabled or enabled in one Pound
    * process. ssyncd either applied this list to the process or read it from the process.
    */
-  private record AppliedOverrides(@Nullable PeerProcess process, Bytes encodedOverrides) {}
+  private record AppliedEnableDisableOverrides(
+      @Nullable PeerProcess process, Bytes encodedOverrides) {}
 
   /**
    * Creates a replicator for the list of services and backends that operators have disabled or
@@ -115,7 +116,7 @@ public final class MaintenanceLink {
     if (farm == null || link.isUnwritten() || connection == null) {
       return;
     }
-    AppliedOverrides last = applied;
+    AppliedEnableDisableOverrides last = applied;
     if (known().isPresent()
         && (last == null || !Objects.equals(last.process(), link.lastConnectedPoundProcess()))) {
       // This Pound process has not received the saved list of disabled and enabled services and
@@ -131,11 +132,11 @@ public final class MaintenanceLink {
           // output may come from a restarted Pound.
           == connection) {
         learn(now.encode());
-        applied = new AppliedOverrides(link.lastConnectedPoundProcess(), now.encode());
+        applied = new AppliedEnableDisableOverrides(link.lastConnectedPoundProcess(), now.encode());
       }
-      failure = now.containsAllChanges() ? null : tooManyOverridesWarning();
+      failure = now.containsAllPoundctlChanges() ? null : tooManyOverridesWarning();
     } catch (IOException e) {
-      recordFailure("cannot read which services and backends are disabled in Pound", e);
+      setWarningAndLogIfChanged("cannot read which services and backends are disabled in Pound", e);
     }
   }
 
@@ -151,7 +152,8 @@ public final class MaintenanceLink {
     if (encodedOverrides == null) {
       return List.of();
     }
-    AppliedOverrides now = new AppliedOverrides(link.lastConnectedPoundProcess(), encodedOverrides);
+    AppliedEnableDisableOverrides now =
+        new AppliedEnableDisableOverrides(link.lastConnectedPoundProcess(), encodedOverrides);
     if (now.equals(applied)) {
       return List.of();
     }
@@ -165,7 +167,7 @@ public final class MaintenanceLink {
       applied = now;
       failure = null;
     } catch (IOException e) {
-      recordFailure(
+      setWarningAndLogIfChanged(
           "cannot disable the services and backends that were disabled in the leader's Pound", e);
     }
     return changed;
@@ -178,7 +180,7 @@ public final class MaintenanceLink {
   public List<String> planned(PoundFarm farm) throws InterruptedException {
     Bytes encodedOverrides = known().orElse(null);
     if (encodedOverrides == null
-        || new AppliedOverrides(link.lastConnectedPoundProcess(), encodedOverrides)
+        || new AppliedEnableDisableOverrides(link.lastConnectedPoundProcess(), encodedOverrides)
             .equals(applied)) {
       return List.of();
     }
@@ -187,7 +189,7 @@ public final class MaintenanceLink {
           .map(each -> (each.getValue() ? "disable " : "enable ") + farm.displayName(each.getKey()))
           .toList();
     } catch (IOException e) {
-      recordFailure("cannot read which services and backends are disabled in Pound", e);
+      setWarningAndLogIfChanged("cannot read which services and backends are disabled in Pound", e);
       return List.of();
     }
   }
@@ -224,7 +226,7 @@ public final class MaintenanceLink {
             + " limit are lost at a failover.");
   }
 
-  private void recordFailure(String problem, IOException e) {
+  private void setWarningAndLogIfChanged(String problem, IOException e) {
     Warning now =
         WarningCatalogue.MAINTENANCE_UNKNOWN.createWarning(
             "Farm " + link.config().farm() + ": " + problem + ": " + e.getMessage());

@@ -75,7 +75,7 @@ public final class Mirror {
    */
   public @Nullable HttpSession get(HttpKey key, Dump since) {
     Mirrored found = find(key);
-    return found == null || found.dumpSequenceNumber() < since.generation()
+    return found == null || found.dumpSequenceNumberWhenReported() < since.generation()
         ? null
         : found.session();
   }
@@ -202,7 +202,7 @@ public final class Mirror {
    * use this method to record which version of the session was last replicated, or was deliberately
    * not replicated. Does nothing if the session no longer exists.
    */
-  synchronized void updateReplicationState(HttpKey key, Consumer<Mirrored> change) {
+  synchronized void updateStoredSessionIfPresent(HttpKey key, Consumer<Mirrored> change) {
     Mirrored now = find(key);
     if (now != null) {
       change.accept(now);
@@ -227,12 +227,12 @@ public final class Mirror {
     while (each.next()) {
       HttpSession session = decodeSession(each).session();
       if (filter.test(session)) {
-        removeIfUnchanged(session);
+        removeIfStoredSessionEquals(session);
       }
     }
   }
 
-  private synchronized void removeIfUnchanged(HttpSession session) {
+  private synchronized void removeIfStoredSessionEquals(HttpSession session) {
     if (session.equals(get(session.key()))) {
       Mirrored unused = remove(session.key());
     }
@@ -252,7 +252,7 @@ public final class Mirror {
       if (readDumpSequenceNumber(each) < dumpSequenceNumber) {
         HttpSession candidate = decodeSession(each).session();
         if (test.test(candidate)) {
-          removeIfNotReportedSinceDump(dumpSequenceNumber, candidate.key(), absent);
+          removeSessionIfNotReportedSinceDump(dumpSequenceNumber, candidate.key(), absent);
         }
       }
     }
@@ -264,10 +264,10 @@ public final class Mirror {
    * under the lock, because the socket reader thread may have updated the session since the caller
    * checked it.
    */
-  private synchronized void removeIfNotReportedSinceDump(
+  private synchronized void removeSessionIfNotReportedSinceDump(
       long dumpSequenceNumber, HttpKey key, List<Mirrored> removedSessions) {
     Mirrored now = find(key);
-    if (now != null && now.dumpSequenceNumber() < dumpSequenceNumber) {
+    if (now != null && now.dumpSequenceNumberWhenReported() < dumpSequenceNumber) {
       removedSessions.add(now);
       Mirrored unused = remove(key);
     }

@@ -77,7 +77,7 @@ public final class Mirrored {
    * Mirror} does not store that version, so it is available only while a {@link PoundLinkListener}
    * handles the event.
    */
-  @Nullable HttpSession versionBeforeLastEvent() {
+  @Nullable HttpSession versionReplacedByLastPoundEvent() {
     return previous;
   }
 
@@ -85,7 +85,7 @@ public final class Mirrored {
    * Returns the sequence number of the latest session dump that had been requested when Pound
    * reported this session.
    */
-  long dumpSequenceNumber() {
+  long dumpSequenceNumberWhenReported() {
     return generation;
   }
 
@@ -94,9 +94,9 @@ public final class Mirrored {
     return reported;
   }
 
-  void setLastVersionSubmittedToCluster(@Nullable HttpSession replicated) {
-    reported = replicated;
-    mirror.updateReplicationState(session.key(), now -> now.reported = replicated);
+  void setLastVersionSubmittedToCluster(@Nullable HttpSession submittedVersion) {
+    reported = submittedVersion;
+    mirror.updateStoredSessionIfPresent(session.key(), now -> now.reported = submittedVersion);
   }
 
   /**
@@ -109,7 +109,7 @@ public final class Mirrored {
 
   void setVersionSkippedByLeader(HttpSession skippedVersion) {
     notAdopted = skippedVersion;
-    mirror.updateReplicationState(session.key(), now -> now.notAdopted = skippedVersion);
+    mirror.updateStoredSessionIfPresent(session.key(), now -> now.notAdopted = skippedVersion);
   }
 
   void encodeTo(ByteBuffer to) {

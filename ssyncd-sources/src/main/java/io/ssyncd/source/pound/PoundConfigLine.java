@@ -99,7 +99,7 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
    * Returns whether the argument is 1. Any other argument gives false instead of a syntax error,
    * because other Pound releases may use a different syntax.
    */
-  boolean isArgumentEqualToOne() {
+  boolean lenientBooleanArgument() {
     return argumentText().equals("1");
   }
 

@@ -73,7 +73,7 @@ public final class PoundConnection {
     this.peer = peer;
     this.farm = farm;
     this.frames = frames;
-    this.decoder = new FrameDecoder(config.farm(), farm.nameInPound());
+    this.decoder = new FrameDecoder(config.farm(), farm.farmNameAsPoundSpellsIt());
     this.sender = new PoundFrameSender(config, socket);
   }
 
@@ -103,8 +103,8 @@ public final class PoundConnection {
   }
 
   /** Returns whether Pound has stopped reading, or a requested dump makes no progress. */
-  boolean isStalled() {
-    return sender.isStalled() || isDumpStalled();
+  boolean isSendingOrDumpStalled() {
+    return sender.hasPoundStoppedReading() || isDumpStalled();
   }
 
   private boolean isDumpStalled() {
@@ -168,16 +168,16 @@ public final class PoundConnection {
       if (activeDump != null && !completeDumpIfEndDetected(activeDump, bytes, onDump)) {
         return;
       }
-      if (sender.isStalled()
+      if (sender.hasPoundStoppedReading()
           && socket.socketQueueForReaderThread().sendQueueBytes().orElse(0) == 0) {
-        sender.clearStalled();
+        sender.markPoundAsReadingAgain();
       }
     }
   }
 
   private boolean completeDumpIfEndDetected(
       DumpEndDetector activeDump, int bytesRead, DumpHandler onDump) throws IOException {
-    Dump done = activeDump.advanceAndReturnCompletedDump(bytesRead, System.nanoTime(), wire);
+    Dump done = activeDump.pollForCompletedDump(bytesRead, System.nanoTime(), wire);
     if (done == null) {
       return true;
     }
@@ -185,13 +185,13 @@ public final class PoundConnection {
     lastDump = done;
     dump = null;
     activeDump.result().complete(done);
-    return onDump.onDumpComplete(done);
+    return onDump.processDumpAndReturnWhetherToStayConnected(done);
   }
 
   /** A callback that the reader thread invokes after each completed dump. */
   interface DumpHandler {
     /** Handles a completed dump. Returns false to close the connection. */
-    boolean onDumpComplete(Dump dump);
+    boolean processDumpAndReturnWhetherToStayConnected(Dump dump);
   }
 
   private final class ConnectionDumpSocket implements DumpEndDetector.DumpSocket {
@@ -214,7 +214,8 @@ public final class PoundConnection {
 
     @Override
     public boolean isPeerClosed() {
-      return (socket.socketQueueForReaderThread().awaitReadable(0) & SocketQueue.HUNG_UP) != 0;
+      return (socket.socketQueueForReaderThread().awaitReadable(0) & SocketBufferProbe.HUNG_UP)
+          != 0;
     }
 
     @Override
@@ -328,14 +329,15 @@ public final class PoundConnection {
   }
 
   private CompletableFuture<Dump> requestDumpWithEventDeliveryCheck() throws IOException {
-    return sendDumpRequest(/* checkEventDelivery= */ true);
+    return sendDumpRequest(/* checkPoundSendsEvents= */ true);
   }
 
-  private CompletableFuture<Dump> sendDumpRequest(boolean checkEventDelivery) throws IOException {
+  private CompletableFuture<Dump> sendDumpRequest(boolean checkPoundSendsEvents)
+      throws IOException {
     long generation = frames.beginDumpAndReturnSequenceNumber();
     FarmConfig runningConfig = farm.describing(peer).config();
     Optional<HttpSession> canary =
-        checkEventDelivery && runningConfig != null
+        checkPoundSendsEvents && runningConfig != null
             ? CanarySession.create(runningConfig, config.farm(), generation)
             : Optional.empty();
     DumpEndDetector next =

@@ -37,7 +37,8 @@ final class PoundDeletionPolicy {
    * @param lastReportedSession the session as Pound last reported it, or null if unknown
    * @return whether to replicate the deletion now
    */
-  boolean onDeletion(HttpKey key, @Nullable HttpSession lastReportedSession) {
+  boolean queueDeletionAndReturnWhetherToPublishNow(
+      HttpKey key, @Nullable HttpSession lastReportedSession) {
     HostClock clock = link.config().clock();
     boolean expired =
         lastReportedSession != null && link.farm().isExpired(lastReportedSession, clock);
@@ -47,13 +48,13 @@ final class PoundDeletionPolicy {
     }
     long due = clock.steadyMillis() + (expired ? 0 : link.config().deleteHold().toMillis());
     Long backend = lastReportedSession == null ? null : Long.valueOf(lastReportedSession.backend());
-    return pendingDeletions.add(key, backend, due) && expired;
+    return pendingDeletions.addUnlessFull(key, backend, due) && expired;
   }
 
   /**
    * Returns whether Pound may have expired the session early because the wall clock stepped
    * forward. Pound's deletion event does not give the reason. Such a deletion is not replicated, so
-   * the cluster keeps the session until {@link PoundExpirySweep} removes it.
+   * the cluster keeps the session until {@link ExpiredPoundSessionSweep} removes it.
    */
   private boolean mayHaveExpiredEarlyDueToClockStep(
       HttpKey key, @Nullable HttpSession lastReportedSession, HostClock clock) {
@@ -62,7 +63,7 @@ final class PoundDeletionPolicy {
       return clock.wasSetForwardWithin(ttlMs);
     }
     long idleMs = clock.clusterTimeMillis() - lastReportedSession.lastAccessMs();
-    long stepMs = clock.sumRecentForwardStepsMs(ttlMs > 0 ? Math.min(ttlMs, idleMs) : idleMs);
+    long stepMs = clock.sumRecentForwardClockStepsMs(ttlMs > 0 ? Math.min(ttlMs, idleMs) : idleMs);
     return stepMs > 0 && idleMs + stepMs + ROUNDING_MS >= ttlMs;
   }
 

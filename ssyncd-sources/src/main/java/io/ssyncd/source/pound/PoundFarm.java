@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PoundFarm {
   private final FarmConfig config;
-  private final FarmLabels stickyServiceLabels;
-  private final FarmLabels allServiceLabels;
+  private final FarmStableIds stickyServiceLabels;
+  private final FarmStableIds allServiceLabels;
   private final List<PoundServiceIdentity> names;
   private final List<Backend> globalBackends;
   private final String sessionRelevantText;
@@ -49,8 +49,8 @@ public final class PoundFarm {
       String sessionRelevantText,
       Instant lastChanged) {
     this.config = config;
-    this.stickyServiceLabels = FarmLabels.forStickyServices(config, names);
-    this.allServiceLabels = new FarmLabels(config, names);
+    this.stickyServiceLabels = FarmStableIds.forServicesWithStickySessions(config, names);
+    this.allServiceLabels = new FarmStableIds(config, names);
     this.names = List.copyOf(names);
     this.globalBackends = List.copyOf(globalBackends);
     this.sessionRelevantText = sessionRelevantText;
@@ -161,7 +161,7 @@ public final class PoundFarm {
    * Returns the service at the given positions, even if it has no sticky sessions, or null if there
    * is none.
    */
-  FarmLabels.@Nullable ServiceWithStableIds serviceAt(int listener, int service) {
+  FarmStableIds.@Nullable ServiceWithStableIds serviceAt(int listener, int service) {
     return allServiceLabels.findServiceByPosition(listener, service);
   }
 
@@ -211,7 +211,7 @@ public final class PoundFarm {
    * @param reported the session as Pound reported it
    */
   public Optional<HttpSession> labelled(HttpSession reported) {
-    FarmLabels.ServiceWithStableIds service =
+    FarmStableIds.ServiceWithStableIds service =
         stickyServiceLabels.findServiceByPosition(
             reported.key().listener(), reported.key().service());
     // Sessions on an Emergency backend are not replicated. They fail this check, because Pound
@@ -292,7 +292,7 @@ public final class PoundFarm {
       Optional<Reason> reason = config.explainWhySessionDoesNotFitConfig(session);
       return new Place(reason.isPresent() ? null : session, reason.orElse(null));
     }
-    FarmLabels.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);
+    FarmStableIds.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);
     if (service == null) {
       return new Place(null, determineWhyServiceIsMissing(session));
     }
@@ -333,11 +333,11 @@ public final class PoundFarm {
    * derives from the service's definition. Returns false if the key uses a position in pound.cfg
    * instead. Returns true if the key's ID matches no service.
    */
-  boolean hasCurrentStableServiceId(HttpKey key) {
+  boolean hasCurrentOrUnknownStableServiceId(HttpKey key) {
     if (!key.isLabelled()) {
       return false;
     }
-    FarmLabels.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);
+    FarmStableIds.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);
     return service == null || service.label == key.service();
   }
 
@@ -349,7 +349,7 @@ public final class PoundFarm {
     if (!key.isLabelled()) {
       return config.service(key) == null ? null : key;
     }
-    FarmLabels.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);
+    FarmStableIds.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);
     return service == null ? null : service.toPositionalKey(key);
   }
 
@@ -380,7 +380,7 @@ public final class PoundFarm {
     }
     int listener = (int) positions.listener();
     int service = (int) positions.service();
-    return ShownPlace.describeLocalService(
+    return ShownPlace.describeServiceInLocalPound(
         listener,
         service,
         listenerStableId(listener) - HttpKey.FIRST_LABEL,
@@ -396,7 +396,7 @@ public final class PoundFarm {
     Service service = placed == null ? null : config.service(placed.key());
     return placed == null || service == null
         ? Fields.NONE
-        : ShownPlace.describeLocalBackend(
+        : ShownPlace.describeBackendInLocalPound(
             placed, service.backends().get((int) placed.backend()).port());
   }
 }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class PoundFrameHandler {
   private final Mirror mirror;
-  private final SentSessions sent;
+  private final SessionsWrittenSinceDump sent;
   private final PoundVerificationDumpSchedule readBack = new PoundVerificationDumpSchedule();
   private final FarmFile farm;
   private final HostClock clock;
@@ -30,7 +30,7 @@ final class PoundFrameHandler {
 
   PoundFrameHandler(
       Mirror mirror,
-      SentSessions sent,
+      SessionsWrittenSinceDump sent,
       FarmFile farm,
       HostClock clock,
       PoundTimestampConverter time) {
@@ -162,7 +162,7 @@ final class PoundFrameHandler {
     if (!CanarySession.isCanary(key)) {
       Mirrored reported = mirror.remove(key);
       listener.onSessionDeleted(key, reported);
-      recordWhetherDeletedSessionHadExpired(
+      notifyDumpScheduleOfDeletionOrExpiry(
           reported == null ? null : reported.session(), sent.remove(key));
       notifySessionDeleted(key);
     }
@@ -176,7 +176,7 @@ final class PoundFrameHandler {
    * @param reportedByPound the session as Pound last reported it, or null
    * @param writtenToPound the session as ssyncd last wrote it to Pound, or null
    */
-  private void recordWhetherDeletedSessionHadExpired(
+  private void notifyDumpScheduleOfDeletionOrExpiry(
       @Nullable HttpSession reportedByPound, @Nullable HttpSession writtenToPound) {
     if (isUnexpired(reportedByPound) || isUnexpired(writtenToPound)) {
       readBack.onSessionDeletedBeforeExpiry();

@@ -16,7 +16,7 @@ final class PoundFrameSender {
   private final PoundLinkConfig config;
   private final PoundSocket socket;
   private final int atomicWriteBytes;
-  private final SocketQueue queue;
+  private final SocketBufferProbe queue;
   private final ReentrantLock sendLock = new ReentrantLock();
   private final ByteBuffer controlBuffer = ByteBuffer.allocateDirect(3 * FrameEncoder.MAX_FRAME);
   private volatile boolean open = true;
@@ -55,12 +55,12 @@ final class PoundFrameSender {
    * Returns whether Pound appears to have stopped reading. That is the case from a send timeout
    * until ssyncd sees Pound read again.
    */
-  boolean isStalled() {
+  boolean hasPoundStoppedReading() {
     return stalled;
   }
 
   /** Clears the stalled state. Called when Pound has read all sent data. */
-  void clearStalled() {
+  void markPoundAsReadingAgain() {
     stalled = false;
   }
 
@@ -162,7 +162,7 @@ final class PoundFrameSender {
       OptionalInt unsent = open ? queue.sendQueueBytes() : OptionalInt.empty();
       // The kernel also empties the send queue when Pound exits, which would look as if Pound had
       // read everything. Check that the connection is still open after reading the queue size.
-      if (!open || (queue.awaitReadable(0) & SocketQueue.HUNG_UP) != 0) {
+      if (!open || (queue.awaitReadable(0) & SocketBufferProbe.HUNG_UP) != 0) {
         throw new IOException(config.socket() + ": the connection to Pound was closed");
       }
       return unsent;

@@ -51,7 +51,7 @@ final class PoundGracefulClose {
    */
   void close(PoundSocket socketToClose, boolean frameTruncated) {
     try (socketToClose) {
-      if ((socketToClose.socketQueueForReaderThread().awaitReadable(0) & SocketQueue.HUNG_UP)
+      if ((socketToClose.socketQueueForReaderThread().awaitReadable(0) & SocketBufferProbe.HUNG_UP)
           != 0) {
         return;
       }

@@ -37,7 +37,7 @@ public final class PoundLink implements AutoCloseable {
   private final Executor executor;
   private final PoundUserCheck userCheck;
   private final Mirror mirror;
-  private final SentSessions sent;
+  private final SessionsWrittenSinceDump sent;
   private final PoundTimestampConverter time;
   private final PoundFrameHandler frames;
   private final Thread reader;
@@ -45,7 +45,7 @@ public final class PoundLink implements AutoCloseable {
   private final Condition wake = backoffLock.newCondition();
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.READ_BYTES);
   private final PoundLinkHealth health;
-  private final EventStreamCheck eventStreamCheck;
+  private final MissingSessionEventsTracker eventStreamCheck;
   private volatile PoundLinkListener listener = PoundLinkListener.NONE;
   private volatile Path path;
   private volatile boolean closing;
@@ -65,11 +65,12 @@ public final class PoundLink implements AutoCloseable {
     this.path = config.socket();
     this.userCheck = new PoundUserCheck(config.user(), farm);
     this.health = new PoundLinkHealth(config);
-    this.eventStreamCheck = new EventStreamCheck(config.deafCheck());
+    this.eventStreamCheck = new MissingSessionEventsTracker(config.deafCheck());
     this.mirror = new Mirror(config.farm(), config.maxSessions());
     this.time = new PoundTimestampConverter(config.clock(), farm);
     this.sent =
-        new SentSessions(config, mirror, each -> farm.isExpired(each, config.clock()), this::later);
+        new SessionsWrittenSinceDump(
+            config, mirror, each -> farm.isExpired(each, config.clock()), this::later);
     this.frames = new PoundFrameHandler(mirror, sent, farm, config.clock(), time);
     this.reader = Threads.newDaemon("pound-" + config.farm(), this::reconnectLoop);
   }
@@ -191,7 +192,7 @@ public final class PoundLink implements AutoCloseable {
     Dump last = on.lastDump();
     boolean isDeaf = last != null && last.liveness() == Dump.Liveness.DEAF;
     return isDeaf
-        ? eventStreamCheck.timeUntilNextCheck(on.peer().process(), System.nanoTime())
+        ? eventStreamCheck.timeUntilNextSessionEventCheck(on.peer().process(), System.nanoTime())
         : Duration.ZERO;
   }
 
@@ -227,7 +228,7 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Returns the sessions that ssyncd has written to Pound since the last session dump. */
-  public SentSessions sessionsSentSinceLastDump() {
+  public SessionsWrittenSinceDump sessionsSentSinceLastDump() {
     return sent;
   }
 
@@ -273,17 +274,17 @@ public final class PoundLink implements AutoCloseable {
         // Read pound.cfg again before each connection attempt, because the file determines the
         // socket's path and expected owner.
         farm.refresh();
-        path = config.socket(farm.nameInPound());
-        completedDump = readUntilDisconnected(PoundSocket.connect(path));
+        path = config.socket(farm.farmNameAsPoundSpellsIt());
+        completedDump = runConnectionAndReturnWhetherItWasHealthy(PoundSocket.connect(path));
       } catch (LinkException e) {
         health.onConnectionFailure(e.warning());
       } catch (IOException e) {
-        health.onConnectionFailure(unreachableWarning(e.getMessage()));
+        health.onConnectionFailure(createPoundUnreachableWarning(e.getMessage()));
       } catch (RuntimeException | LinkageError e) {
         // A LinkageError means that jnr's native library could not be unpacked or loaded.
         log.error(
             "Farm {}: unexpected error while reading from Pound. Reconnecting.", config.farm(), e);
-        health.onConnectionFailure(unreachableWarning("internal error: " + e));
+        health.onConnectionFailure(createPoundUnreachableWarning("internal error: " + e));
       }
       if (completedDump) {
         backoff.reset();
@@ -294,7 +295,7 @@ public final class PoundLink implements AutoCloseable {
     }
   }
 
-  private Warning unreachableWarning(@Nullable String reason) {
+  private Warning createPoundUnreachableWarning(@Nullable String reason) {
     return WarningCatalogue.POUND_UNREACHABLE.createWarning(path + ": " + reason);
   }
 
@@ -302,19 +303,19 @@ public final class PoundLink implements AutoCloseable {
    * Reads from one connection until it ends. Returns whether a dump completed and no protocol error
    * occurred.
    */
-  private boolean readUntilDisconnected(PoundSocket socket) throws IOException {
-    PoundConnection now = initConnection(socket);
-    Warning end = unreachableWarning("Pound closed the connection");
+  private boolean runConnectionAndReturnWhetherItWasHealthy(PoundSocket socket) throws IOException {
+    PoundConnection now = setUpConnectionAndRequestInitialDump(socket);
+    Warning end = createPoundUnreachableWarning("Pound closed the connection");
     boolean frames = true;
     try {
       listener.onConnected(now.peer().process());
-      now.readLoop(buffer, dump -> onDumpComplete(now, dump));
+      now.readLoop(buffer, dump -> processDumpAndReturnWhetherToStayConnected(now, dump));
     } catch (MalformedFrameException e) {
       frames = false;
       end = WarningCatalogue.POUND_GARBAGE.createWarning(path + ": " + e.getMessage());
       health.onProtocolError(end);
     } catch (IOException e) {
-      end = unreachableWarning(e.getMessage());
+      end = createPoundUnreachableWarning(e.getMessage());
     } finally {
       connection = null;
       if (!closing) {
@@ -327,7 +328,8 @@ public final class PoundLink implements AutoCloseable {
     return frames && now.lastDump() != null;
   }
 
-  private PoundConnection initConnection(PoundSocket socket) throws IOException {
+  private PoundConnection setUpConnectionAndRequestInitialDump(PoundSocket socket)
+      throws IOException {
     boolean begun = false;
     try {
       Peer peer = Peer.identifyPoundProcess(socket, path, userCheck);
@@ -355,11 +357,12 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Handles a completed dump on the reader thread. Returns false to force a reconnect. */
-  private boolean onDumpComplete(PoundConnection dumpedConnection, Dump dump) {
+  private boolean processDumpAndReturnWhetherToStayConnected(
+      PoundConnection dumpedConnection, Dump dump) {
     PeerProcess process = dumpedConnection.peer().process();
     if (dump.liveness() == Dump.Liveness.DEAF) {
       int consecutiveFailures =
-          eventStreamCheck.recordFailureAndReturnConsecutiveCount(process, System.nanoTime());
+          eventStreamCheck.recordNoEventsAndCountConsecutiveFailures(process, System.nanoTime());
       if (consecutiveFailures
           // The check for session events repeats indefinitely, so log only its first two
           // consecutive failures to avoid flooding the log.
@@ -377,7 +380,7 @@ public final class PoundLink implements AutoCloseable {
       return consecutiveFailures > 1;
     }
     if (dump.proves()) {
-      eventStreamCheck.recordSuccess();
+      eventStreamCheck.recordPoundSendsEvents();
     }
     log.info(
         "Farm {}: received a session dump from Pound (pid {}) with {} sessions; event stream state:"

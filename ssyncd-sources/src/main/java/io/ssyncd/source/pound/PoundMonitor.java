@@ -42,7 +42,7 @@ public final class PoundMonitor {
   private final Duration pingTimeout;
   private final PoundReconnectRateLimiter reconnects = new PoundReconnectRateLimiter();
   private @Nullable PoundConnection watched;
-  private @Nullable ForeignConnectionDetector detector;
+  private @Nullable OtherSocketClientDetector detector;
   private long connectedNanos;
   private long runningNanos;
   private long pingNanos;
@@ -72,7 +72,7 @@ public final class PoundMonitor {
     if (connection != watched) {
       watched = connection;
       detector =
-          process.pid() == 0 ? null : ForeignConnectionDetector.startWatching(link.socketPath());
+          process.pid() == 0 ? null : OtherSocketClientDetector.startWatching(link.socketPath());
       runningNanos = now;
       pingNanos = now;
     }
@@ -82,10 +82,10 @@ public final class PoundMonitor {
     } else if (now - runningNanos > GRACE.toNanos()) {
       return Readiness.unavailable("Pound (pid " + process.pid() + ") is stopped by a signal");
     }
-    if (connection.isStalled() || isPingOverdue(connection, now)) {
+    if (connection.isSendingOrDumpStalled() || isPingOverdue(connection, now)) {
       return Readiness.unavailable("Pound does not read its session socket");
     }
-    if (detector != null && detector.hasOtherProgramConnected()) {
+    if (detector != null && detector.hasOtherProgramConnectedToSocket()) {
       if (!reconnects.tryAcquire(now)) {
         return Readiness.notReplicating(
             "another program keeps connecting to Pound's session socket");

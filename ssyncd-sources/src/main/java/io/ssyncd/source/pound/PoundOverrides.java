@@ -39,7 +39,8 @@ final class PoundOverrides {
     this.complete = complete;
   }
 
-  private static PoundOverrides fromUntruncatedChanges(Map<StableComponentId, Boolean> changes) {
+  private static PoundOverrides fromCompleteSetOfPoundctlChanges(
+      Map<StableComponentId, Boolean> changes) {
     return new PoundOverrides(changes, /* complete= */ true);
   }
 
@@ -47,7 +48,7 @@ final class PoundOverrides {
    * Returns whether this object holds all manual poundctl changes. Returns false if the list was
    * truncated to {@link #MAX_CHANGES} entries.
    */
-  boolean containsAllChanges() {
+  boolean containsAllPoundctlChanges() {
     return complete;
   }
 
@@ -84,7 +85,7 @@ final class PoundOverrides {
     if (component.service() < 0) {
       return farm.hasExactlyOneListenerOnPort(port) ? new StableComponentId(port, 0, 0) : null;
     }
-    FarmLabels.ServiceWithStableIds service =
+    FarmStableIds.ServiceWithStableIds service =
         farm.serviceAt(component.listener(), component.service());
     if (service == null) {
       return null;
@@ -156,7 +157,7 @@ final class PoundOverrides {
               from.getInt() & HttpKey.MAX_ID);
       changes.put(label, from.get() != 0);
     }
-    return fromUntruncatedChanges(changes);
+    return fromCompleteSetOfPoundctlChanges(changes);
   }
 
   /**

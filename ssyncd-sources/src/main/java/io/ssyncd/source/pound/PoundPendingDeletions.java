@@ -57,12 +57,12 @@ final class PoundPendingDeletions {
    * Returns how many session deletions were ignored because the maximum number of deletions was
    * already pending.
    */
-  long deletionsIgnoredWhileFullCount() {
+  long deletionsIgnoredAtCapacityCount() {
     return overflows;
   }
 
   /** Returns how many deletions were cancelled because the session reappeared. */
-  long cancelledCount() {
+  long cancelledDeletionCount() {
     return cancelledCount;
   }
 
@@ -82,7 +82,7 @@ final class PoundPendingDeletions {
    * @param dueMs when to submit the deletion for replication, by the monotonic clock
    * @return false if the maximum number of deletions is already pending
    */
-  boolean add(HttpKey key, @Nullable Long backend, long dueMs) {
+  boolean addUnlessFull(HttpKey key, @Nullable Long backend, long dueMs) {
     if (pending.containsKey(key)) {
       return true;
     }
@@ -167,7 +167,7 @@ final class PoundPendingDeletions {
    * Returns the keys of the sessions whose deletion delay has elapsed, and whose deletion was not
    * yet submitted for replication.
    */
-  List<HttpKey> dueKeys(long nowMs) {
+  List<HttpKey> keysDueForDeletion(long nowMs) {
     List<HttpKey> due = new ArrayList<>();
     pending.forEach(
         (key, entry) -> {

@@ -19,7 +19,7 @@ final class PoundRestartDetector {
    * @param lastWrittenProcess the Pound process to which ssyncd last wrote the replicated sessions,
    *     or null
    */
-  void rememberExpectedPoundProcess(
+  void setBaselineProcessForRestartDetection(
       @Nullable PeerProcess connectedProcess, @Nullable PeerProcess lastWrittenProcess) {
     // Normally, expect the Pound process to which ssyncd last wrote the replicated sessions. But if
     // a restart was already reported for the connected process, expect that process, even if
@@ -31,8 +31,8 @@ final class PoundRestartDetector {
 
   /**
    * Returns whether the given Pound process is the one whose sessions are being replicated, as
-   * chosen by {@link #rememberExpectedPoundProcess}. Any other process means that Pound was
-   * restarted. In that case, this method remembers the new process and returns false, and the
+   * chosen by {@link #setBaselineProcessForRestartDetection}. Any other process means that Pound
+   * was restarted. In that case, this method remembers the new process and returns false, and the
    * caller must report the restart.
    */
   boolean checkSameProcessOrRecordRestart(PeerProcess process) {

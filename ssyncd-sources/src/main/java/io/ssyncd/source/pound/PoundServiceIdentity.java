@@ -41,7 +41,7 @@ record PoundServiceIdentity(
    *     refers to that unnamed service.
    */
   record StableIdCandidate(String text, boolean unnamedServiceTakesPrecedence) {
-    static StableIdCandidate ofNormalPrecedence(String text) {
+    static StableIdCandidate withoutUnnamedServicePrecedence(String text) {
       return new StableIdCandidate(text, /* unnamedServiceTakesPrecedence= */ false);
     }
   }
@@ -65,12 +65,12 @@ record PoundServiceIdentity(
   List<StableIdCandidate> stableIdCandidates(int ordinalAmongIdenticalServices) {
     List<StableIdCandidate> texts = new ArrayList<>();
     if (!name.isEmpty()) {
-      texts.add(StableIdCandidate.ofNormalPrecedence("name " + name));
+      texts.add(StableIdCandidate.withoutUnnamedServicePrecedence("name " + name));
     }
     texts.add(new StableIdCandidate("requests " + requests, !name.isEmpty()));
-    texts.add(StableIdCandidate.ofNormalPrecedence("all " + combinedIdentityText()));
+    texts.add(StableIdCandidate.withoutUnnamedServicePrecedence("all " + combinedIdentityText()));
     texts.add(
-        StableIdCandidate.ofNormalPrecedence(
+        StableIdCandidate.withoutUnnamedServicePrecedence(
             ordinalAmongIdenticalServices + " " + combinedIdentityText()));
     return texts;
   }

@@ -26,11 +26,11 @@ final class PoundSocket implements Closeable {
   static final Duration SEND_TIMEOUT = Duration.ofMillis(200);
 
   private final UnixSocketChannel channel;
-  private final SocketQueue queue;
+  private final SocketBufferProbe queue;
 
   private PoundSocket(UnixSocketChannel channel) {
     this.channel = channel;
-    this.queue = new SocketQueue(channel.getFD());
+    this.queue = new SocketBufferProbe(channel.getFD());
   }
 
   /**
@@ -87,16 +87,16 @@ final class PoundSocket implements Closeable {
    * Returns the object with which the reader thread queries this socket's kernel send and receive
    * queues. Other threads must not use the object.
    */
-  SocketQueue socketQueueForReaderThread() {
+  SocketBufferProbe socketQueueForReaderThread() {
     return queue;
   }
 
   /**
    * Creates a separate object with which a sending thread can query this socket's kernel queues.
-   * Each thread needs its own {@link SocketQueue}, because that class is not thread-safe.
+   * Each thread needs its own {@link SocketBufferProbe}, because that class is not thread-safe.
    */
-  SocketQueue newSocketQueueForSenderThread() {
-    return new SocketQueue(channel.getFD());
+  SocketBufferProbe newSocketQueueForSenderThread() {
+    return new SocketBufferProbe(channel.getFD());
   }
 
   /**

@@ -78,8 +78,8 @@ public final class PoundSource implements SessionSource {
   public void start(Intake to) {
     PoundConnection now = link.currentConnection();
     synchronized (lock) {
-      publisher.setIngestQueueAndResetPublishing(to);
-      binding.rememberExpectedPoundProcess(
+      publisher.restartOrStopPublishing(to);
+      binding.setBaselineProcessForRestartDetection(
           now == null ? null : now.peer().process(), link.written());
     }
     runOnWorker(this::publishPoundSessionsIfDumpIsAvailable);
@@ -88,7 +88,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public void stop() {
     synchronized (lock) {
-      publisher.setIngestQueueAndResetPublishing(null);
+      publisher.restartOrStopPublishing(null);
       standby = null;
     }
   }
@@ -109,7 +109,7 @@ public final class PoundSource implements SessionSource {
         new StandbySessionPublisher(
             link, to, sinceMs, selectKeyScheme(to.allMembersSupportServiceLabels()), created);
     synchronized (lock) {
-      publisher.setIngestQueueAndResetPublishing(null);
+      publisher.restartOrStopPublishing(null);
       standby = next;
     }
   }
@@ -135,7 +135,7 @@ public final class PoundSource implements SessionSource {
    * ID, or by its position in pound.cfg. Runs on the worker thread, because the socket reader
    * thread must not query the cluster's state.
    */
-  private void refreshStandbyKeyScheme() {
+  private void reselectKeySchemeForStandbyPublisher() {
     StandbySessionPublisher current;
     synchronized (lock) {
       current = standby;
@@ -173,10 +173,10 @@ public final class PoundSource implements SessionSource {
    * Returns false for a restarted Pound, which lacks the replicated sessions. The first call after
    * a restart also requests that those sessions be restored to the new process.
    */
-  private boolean checkMayPublishAndHandlePoundRestart(PeerProcess poundProcess) {
+  private boolean checkMayPublishAndReportIfPoundRestarted(PeerProcess poundProcess) {
     Intake to;
     synchronized (lock) {
-      to = publisher.currentIntake();
+      to = publisher.currentIngestQueue();
       if (to == null || publisher.state() == SessionChangePublisher.State.REPLACED) {
         return false;
       }
@@ -201,12 +201,12 @@ public final class PoundSource implements SessionSource {
    */
   private void publishPoundSessionsIfDumpIsAvailable() {
     PoundConnection now = link.currentConnection();
-    if (now == null || !checkMayPublishAndHandlePoundRestart(now.peer().process())) {
+    if (now == null || !checkMayPublishAndReportIfPoundRestarted(now.peer().process())) {
       return;
     }
     Dump dump = now.lastDump();
     if (dump != null && dump.liveness() != Dump.Liveness.DEAF) {
-      publishSessionsMissingOrOlderInCluster(selectKeyScheme(), dump.generation());
+      publishSessionsThatAreNewerInLocalPound(selectKeyScheme(), dump.generation());
     }
   }
 
@@ -222,7 +222,7 @@ public final class PoundSource implements SessionSource {
   private PoundKeyScheme selectKeyScheme() {
     Intake to;
     synchronized (lock) {
-      to = publisher.currentIntake();
+      to = publisher.currentIngestQueue();
     }
     return selectKeyScheme(to != null && to.readsLabels());
   }
@@ -239,7 +239,7 @@ public final class PoundSource implements SessionSource {
    * current stable ID of its service.
    */
   private void migrateSessionKeys() {
-    Intake to = ingestQueueIfPublishing();
+    Intake to = activeIngestQueueOrNull();
     if (to == null) {
       return;
     }
@@ -248,14 +248,14 @@ public final class PoundSource implements SessionSource {
       keyScheme = publisher.keyScheme();
     }
     if (keyScheme instanceof PoundKeyScheme.StableIdKeyScheme labels) {
-      SessionKeyMigration.migrate(
+      SessionKeyMigration.migrateToCurrentStableServiceIds(
           labels.farm(),
           to.table(),
           to.table().records(scope),
           (from, here, now, isKnown) -> {
             synchronized (lock) {
               return publisher.state() == SessionChangePublisher.State.REPORTING
-                  && publisher.moveToNewKey(from, here, now, isKnown);
+                  && publisher.tryMoveReplicatedSessionToNewKey(from, here, now, isKnown);
             }
           });
     }
@@ -271,15 +271,15 @@ public final class PoundSource implements SessionSource {
    *     reported before that dump are skipped, because Pound may have deleted them. If they still
    *     exist, they are replicated when Pound next reports them.
    */
-  private void publishSessionsMissingOrOlderInCluster(
+  private void publishSessionsThatAreNewerInLocalPound(
       PoundKeyScheme keyScheme, long minDumpSequenceNumber) {
     Long run;
     Intake to;
     synchronized (lock) {
       // Enable the publishing of live session events before comparing Pound's sessions with the
       // replicated state, so that no change during the comparison is missed.
-      run = publisher.startPublishingAndReturnRunId(keyScheme);
-      to = publisher.currentIntake();
+      run = publisher.startPublishingAndReturnGeneration(keyScheme);
+      to = publisher.currentIngestQueue();
     }
     if (run == null || to == null) {
       return;
@@ -299,14 +299,14 @@ public final class PoundSource implements SessionSource {
                   .filter(table::wasLastUsedBeforeClearOrPurge)
                   .isPresent();
       synchronized (lock) {
-        if (!publisher.isStillPublishingWithRunId(run)) {
+        if (!publisher.isStillPublishingInGeneration(run)) {
           return;
         }
         Mirrored session = link.mirror().find(key);
         if (session == null) {
           continue; // Skip the session, because Pound has deleted it since this loop started.
         }
-        if (session.dumpSequenceNumber() < minDumpSequenceNumber) {
+        if (session.dumpSequenceNumberWhenReported() < minDumpSequenceNumber) {
           // Pound's latest dump lacked this session, so do not publish it now. Forget which version
           // was last replicated, so that Pound's next event for the session is always published.
           session.setLastVersionSubmittedToCluster(null);
@@ -316,7 +316,7 @@ public final class PoundSource implements SessionSource {
       }
     }
     synchronized (lock) {
-      if (publisher.isStillPublishingWithRunId(run)) {
+      if (publisher.isStillPublishingInGeneration(run)) {
         publisher.onComparisonWithReplicatedStateComplete();
       }
     }
@@ -328,9 +328,9 @@ public final class PoundSource implements SessionSource {
    */
   public void tick() {
     requestRewriteToPoundAfterClockJump();
-    refreshStandbyKeyScheme();
+    reselectKeySchemeForStandbyPublisher();
     resyncIfKeySchemeChanged();
-    Intake to = ingestQueueIfPublishing();
+    Intake to = activeIngestQueueOrNull();
     if (to == null) {
       return;
     }
@@ -362,13 +362,13 @@ public final class PoundSource implements SessionSource {
       return;
     }
     OptionalLong error = OptionalLong.of(link.timestampConverter().clockOffsetMs());
-    Intake to = error.equals(rewriteRequestedAtError) ? null : ingestQueueIfPublishing();
+    Intake to = error.equals(rewriteRequestedAtError) ? null : activeIngestQueueOrNull();
     if (to == null) {
       return;
     }
     rewriteRequestedAtError = error;
     synchronized (lock) {
-      if (publisher.currentIntake() == null) {
+      if (publisher.currentIngestQueue() == null) {
         return;
       }
       publisher.onPoundRestarted();
@@ -404,18 +404,19 @@ public final class PoundSource implements SessionSource {
    * Must be called on the worker thread.
    */
   public void expire() {
-    Intake to = ingestQueueIfPublishing();
+    Intake to = activeIngestQueueOrNull();
     if (to == null) {
       return;
     }
-    PoundExpirySweep sweep = new PoundExpirySweep(link.farm(), link.mirror(), config);
+    ExpiredPoundSessionSweep sweep =
+        new ExpiredPoundSessionSweep(link.farm(), link.mirror(), config);
     List<HttpKey> expiredKeys = sweep.findExpiredKeys(to.table().records(scope));
-    if (sweep.sessionsKeptAfterClockStepCount() > 0) {
+    if (sweep.expiriesSkippedDueToClockStepCount() > 0) {
       log.info(
           "Farm {}: postponed the expiry of {} sessions. This host's clock stepped forward, so they"
               + " may be younger than they appear.",
           config.farm(),
-          sweep.sessionsKeptAfterClockStepCount());
+          sweep.expiriesSkippedDueToClockStepCount());
     }
     for (HttpKey key : expiredKeys) {
       synchronized (lock) {
@@ -435,7 +436,7 @@ public final class PoundSource implements SessionSource {
    * this source is not replicating, or if Pound is disconnected or sends no session events. Without
    * events, ssyncd cannot tell which sessions are in use, so it must not delete or expire any.
    */
-  private @Nullable Intake ingestQueueIfPublishing() {
+  private @Nullable Intake activeIngestQueueOrNull() {
     PoundConnection now = link.currentConnection();
     Dump dump = now == null ? null : now.lastDump();
     if (dump == null || dump.liveness() == Dump.Liveness.DEAF) {
@@ -443,7 +444,7 @@ public final class PoundSource implements SessionSource {
     }
     synchronized (lock) {
       return publisher.state() == SessionChangePublisher.State.REPORTING
-          ? publisher.currentIntake()
+          ? publisher.currentIngestQueue()
           : null;
     }
   }
@@ -466,7 +467,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public long notAdopted() {
     synchronized (lock) {
-      return publisher.sessionsSkippedOnBecomingLeaderCount();
+      return publisher.sessionsSkippedByAdoptSettingCount();
     }
   }
 
@@ -506,14 +507,14 @@ public final class PoundSource implements SessionSource {
   private final class PoundEventListener implements PoundLinkListener {
     @Override
     public void onConnected(PeerProcess process) {
-      boolean unused = checkMayPublishAndHandlePoundRestart(process);
-      runOnWorker(PoundSource.this::refreshStandbyKeyScheme);
+      boolean unused = checkMayPublishAndReportIfPoundRestarted(process);
+      runOnWorker(PoundSource.this::reselectKeySchemeForStandbyPublisher);
     }
 
     @Override
     public void onSessionReported(Mirrored session, boolean dumping) {
       synchronized (lock) {
-        if (!publisher.onSessionReported(session, dumping) && standby != null) {
+        if (!publisher.publishOrDeferReportedSession(session, dumping) && standby != null) {
           standby.onSessionReported(session, dumping);
         }
       }

@@ -27,11 +27,11 @@ final class PoundUserCheck {
    */
   boolean isTrustedUid(int uid) {
     return uid == 0
-        || expectedUser().filter(name -> isUidOf(uid, name)).isPresent()
+        || expectedPoundUserName().filter(name -> isUidOf(uid, name)).isPresent()
         || (user.isEmpty() && uid == POSIX.getuid());
   }
 
-  private Optional<String> expectedUser() {
+  private Optional<String> expectedPoundUserName() {
     return user.or(farm::configuredPoundUser);
   }
 
@@ -41,6 +41,8 @@ final class PoundUserCheck {
   }
 
   String describeAllowedUsers() {
-    return expectedUser().map(name -> "root or " + name).orElse("root or ssyncd's own user");
+    return expectedPoundUserName()
+        .map(name -> "root or " + name)
+        .orElse("root or ssyncd's own user");
   }
 }

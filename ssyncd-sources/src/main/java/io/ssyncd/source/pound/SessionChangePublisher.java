@@ -68,7 +68,7 @@ final class SessionChangePublisher {
    *
    * @param ingestQueue the ingest queue to publish to, or null to stop
    */
-  void setIngestQueueAndResetPublishing(@Nullable Intake ingestQueue) {
+  void restartOrStopPublishing(@Nullable Intake ingestQueue) {
     runId++;
     if (ingestQueue != null && ingestQueue != lastIntake) {
       skippingExistingSessions = config.adopt() == Adopt.NEVER;
@@ -103,10 +103,10 @@ final class SessionChangePublisher {
    * all of Pound's sessions with the replicated state.
    *
    * @param newKeyScheme converts Pound's session keys to the keys of replicated sessions
-   * @return an ID to pass to {@link #isStillPublishingWithRunId} later; null if replication is
+   * @return an ID to pass to {@link #isStillPublishingInGeneration} later; null if replication is
    *     stopped, the ingest queue is full or Pound was restarted
    */
-  @Nullable Long startPublishingAndReturnRunId(PoundKeyScheme newKeyScheme) {
+  @Nullable Long startPublishingAndReturnGeneration(PoundKeyScheme newKeyScheme) {
     if (state != State.WAITING && state != State.REPORTING) {
       return null;
     }
@@ -125,19 +125,20 @@ final class SessionChangePublisher {
 
   /**
    * Returns whether publishing is active and has not been reset since the caller started it. Each
-   * call of {@link #setIngestQueueAndResetPublishing} resets it.
+   * call of {@link #restartOrStopPublishing} resets it.
    *
-   * @param expectedRunId the ID that {@link #startPublishingAndReturnRunId} returned to the caller
+   * @param expectedGeneration the ID that {@link #startPublishingAndReturnGeneration} returned to
+   *     the caller
    */
-  boolean isStillPublishingWithRunId(long expectedRunId) {
-    return runId == expectedRunId && state == State.REPORTING;
+  boolean isStillPublishingInGeneration(long expectedGeneration) {
+    return runId == expectedGeneration && state == State.REPORTING;
   }
 
   State state() {
     return state;
   }
 
-  @Nullable Intake currentIntake() {
+  @Nullable Intake currentIngestQueue() {
     return intake;
   }
 
@@ -166,11 +167,11 @@ final class SessionChangePublisher {
     if (!newer) {
       session.setLastVersionSubmittedToCluster(replicatedVersion);
     } else if (!link.farm().isExpired(now, config.clock())) {
-      publishOrSkipPreexistingSession(session, replicatedVersion);
+      publishSessionUnlessAdoptSettingForbids(session, replicatedVersion);
     }
   }
 
-  private void publishOrSkipPreexistingSession(
+  private void publishSessionUnlessAdoptSettingForbids(
       Mirrored session, @Nullable HttpSession replicatedVersion) {
     if (skippingExistingSessions) {
       session.setVersionSkippedByLeader(session.session());
@@ -200,7 +201,7 @@ final class SessionChangePublisher {
    * Returns how many existing sessions were skipped because of {@code http.adopt = never} when this
    * member became leader.
    */
-  long sessionsSkippedOnBecomingLeaderCount() {
+  long sessionsSkippedByAdoptSettingCount() {
     return intake == null ? 0 : notAdopted;
   }
 
@@ -221,7 +222,7 @@ final class SessionChangePublisher {
    *     the replicated state. A deferred session is not published if this member loses leadership
    *     first.
    */
-  boolean onSessionReported(Mirrored session, boolean duringSessionDump) {
+  boolean publishOrDeferReportedSession(Mirrored session, boolean duringSessionDump) {
     delayedDeletes.cancel(session.session().key());
     if (state != State.REPORTING) {
       return state == State.OVERFLOWED;
@@ -263,7 +264,7 @@ final class SessionChangePublisher {
 
   /** Handles Pound's report that it deleted a session. */
   void onSessionDeleted(HttpKey key, @Nullable Mirrored lastKnownSession) {
-    if (publishOrDelayDeletion(key, lastKnownSession)) {
+    if (publishDeletionAndReturnWhetherDelayed(key, lastKnownSession)) {
       deletes.discardDeletionsIfServiceLostAllSessions(key);
     }
   }
@@ -272,7 +273,8 @@ final class SessionChangePublisher {
   void onSessionsMissingFromDump(Collection<Mirrored> sessions) {
     List<Mirrored> early =
         sessions.stream()
-            .filter(session -> publishOrDelayDeletion(session.session().key(), session))
+            .filter(
+                session -> publishDeletionAndReturnWhetherDelayed(session.session().key(), session))
             .toList();
     early.forEach(
         session -> deletes.discardDeletionsIfServiceLostAllSessions(session.session().key()));
@@ -287,11 +289,13 @@ final class SessionChangePublisher {
    *
    * @return true if the deletion was delayed
    */
-  private boolean publishOrDelayDeletion(HttpKey key, @Nullable Mirrored lastKnownSession) {
+  private boolean publishDeletionAndReturnWhetherDelayed(
+      HttpKey key, @Nullable Mirrored lastKnownSession) {
     if (intake == null || state == State.REPLACED || link.mirror().contains(key)) {
       return false;
     }
-    if (deletes.onDeletion(key, lastKnownSession == null ? null : lastKnownSession.session())) {
+    if (deletes.queueDeletionAndReturnWhetherToPublishNow(
+        key, lastKnownSession == null ? null : lastKnownSession.session())) {
       publishDeletion(key);
       return false;
     }
@@ -300,7 +304,7 @@ final class SessionChangePublisher {
 
   /** Publishes the delayed deletions that are now due. */
   void publishDueDeletions() {
-    delayedDeletes.dueKeys(config.clock().steadyMillis()).forEach(this::publishDeletion);
+    delayedDeletes.keysDueForDeletion(config.clock().steadyMillis()).forEach(this::publishDeletion);
   }
 
   /**
@@ -331,7 +335,7 @@ final class SessionChangePublisher {
    *     session under the new key
    * @return false if the ingest queue is full
    */
-  boolean moveToNewKey(
+  boolean tryMoveReplicatedSessionToNewKey(
       HttpSession sessionWithOldKey,
       HttpSession sessionInLocalPound,
       HttpSession sessionWithNewKey,
@@ -410,8 +414,8 @@ final class SessionChangePublisher {
         expired,
         delayedDeletes.size(),
         config.maxSessions(),
-        delayedDeletes.deletionsIgnoredWhileFullCount(),
-        delayedDeletes.cancelledCount(),
+        delayedDeletes.deletionsIgnoredAtCapacityCount(),
+        delayedDeletes.cancelledDeletionCount(),
         delayedDeletes.discardedDeletionCount());
   }
 }

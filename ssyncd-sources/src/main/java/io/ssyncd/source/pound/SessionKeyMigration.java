@@ -32,11 +32,11 @@ final class SessionKeyMigration {
 
   private SessionKeyMigration() {}
 
-  static void migrate(
+  static void migrateToCurrentStableServiceIds(
       PoundFarm farm, TableView table, List<SessionRecord> records, SessionMoveCallback mover) {
     for (SessionRecord record : records) {
       HttpSession session = (HttpSession) record;
-      if (farm.hasCurrentStableServiceId(session.key())) {
+      if (farm.hasCurrentOrUnknownStableServiceId(session.key())) {
         continue;
       }
       HttpSession placed = farm.place(session).session();

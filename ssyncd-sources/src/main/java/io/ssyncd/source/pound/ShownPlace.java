@@ -37,13 +37,13 @@ public final class ShownPlace {
   }
 
   /** Describes a service that exists in this host's Pound. */
-  static Fields describeLocalService(
+  static Fields describeServiceInLocalPound(
       long listener, long service, @Nullable Long port, String serviceName) {
     return service(listener, service, port, serviceName, /* here= */ true);
   }
 
   /** Describes a backend that exists in this host's Pound. */
-  static Fields describeLocalBackend(HttpSession session, long port) {
+  static Fields describeBackendInLocalPound(HttpSession session, long port) {
     return backend(session, port, /* here= */ true);
   }
 

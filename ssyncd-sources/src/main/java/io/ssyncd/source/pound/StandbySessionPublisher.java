@@ -51,7 +51,7 @@ final class StandbySessionPublisher {
   void onSessionReported(Mirrored mirrored, boolean duringSessionDump) {
     HttpSession session = mirrored.session();
     if (duringSessionDump
-        && (hasSameBackendAndIsNoNewerThan(session, mirrored.versionBeforeLastEvent())
+        && (hasSameBackendAndIsNoNewerThan(session, mirrored.versionReplacedByLastPoundEvent())
             || !wasUsedSinceBecomingStandby(session))) {
       return;
     }
@@ -61,7 +61,7 @@ final class StandbySessionPublisher {
         || (duringSessionDump && hasSameBackendAndIsNoNewerThan(session, sent))) {
       return;
     }
-    if (mirrored.versionBeforeLastEvent() == null && sent == null) {
+    if (mirrored.versionReplacedByLastPoundEvent() == null && sent == null) {
       created.onCreated(replicatedForm.key(), session.lastAccessMs());
     }
     // Bypass the update rate limit for a session that a client recently created on this standby. A

@@ -42,6 +42,6 @@ public final class Kin {
    * @return whether all processes are gone
    */
   public boolean killRest() {
-    return tracker.killOrphans();
+    return tracker.tryKillAllOrphans();
   }
 }

@@ -137,7 +137,7 @@ public final class ProgramRun {
   }
 
   private void kill(ChildProcess child) {
-    if (!child.kill()) {
+    if (!child.tryKillWithTrackedDescendants()) {
       log.warn(
           "{} was killed, but some of its child processes may still be running.", command.get(0));
     }

@@ -71,7 +71,7 @@ final class CachedRecentRow {
    * Stops ssyncd from deleting this row when the replicated entry that it was restored from
    * expires. From now on, the row's timestamp in the kernel determines its expiry.
    */
-  void useKernelTimestampForExpiry() {
+  void stopExpiringWithReplicatedEntry() {
     hasWriteTimestamp = false;
   }
 
@@ -80,7 +80,7 @@ final class CachedRecentRow {
    * the row with the time of that write. Returns null if the row has the entry's original
    * timestamp, or if a client packet has since refreshed the row.
    */
-  @Nullable RecentEntry entryRestoredWithoutOriginalTimestamp(JiffiesWidth width) {
+  @Nullable RecentEntry sourceEntryIfRowHasRestoreTimestamp(JiffiesWidth width) {
     return hasWriteTimestamp && hasNoPacketsSinceRestore(width) ? written : null;
   }
 
@@ -138,7 +138,7 @@ final class CachedRecentRow {
       stamps[kept + i] = moment.toWallMs(currentKernelRow.stamp(own + i));
     }
     return new RecentEntry(
-        base.key(), currentKernelRow.ttl(), makeAscendingAndDropOldestIfTooMany(stamps));
+        base.key(), currentKernelRow.ttl(), clampToNonDecreasingAndKeepNewest(stamps));
   }
 
   /**
@@ -153,10 +153,10 @@ final class CachedRecentRow {
     return new RecentEntry(
         new RecentKey(table, row.address().toBytes()),
         row.ttl(),
-        makeAscendingAndDropOldestIfTooMany(stamps));
+        clampToNonDecreasingAndKeepNewest(stamps));
   }
 
-  private static long[] makeAscendingAndDropOldestIfTooMany(long[] timestamps) {
+  private static long[] clampToNonDecreasingAndKeepNewest(long[] timestamps) {
     for (int i = 1; i < timestamps.length; i++) {
       timestamps[i] = Math.max(timestamps[i], timestamps[i - 1]);
     }

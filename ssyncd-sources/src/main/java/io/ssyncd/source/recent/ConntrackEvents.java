@@ -122,7 +122,7 @@ final class ConntrackEvents {
   }
 
   /** Returns the number of reads that yielded conntrack output since the daemon started. */
-  long nonEmptyOutputReadCount() {
+  long outputChunkCount() {
     return hints.get();
   }
 
@@ -164,7 +164,7 @@ final class ConntrackEvents {
       }
     }
 
-    private synchronized boolean setCurrentProcessAndCheckNotStopping(
+    private synchronized boolean registerProcessAndReturnWhetherToContinue(
         ConntrackProcess startedProcess) {
       current = startedProcess;
       return !stopRequested;
@@ -218,8 +218,8 @@ final class ConntrackEvents {
       }
       try {
         String errorText =
-            setCurrentProcessAndCheckNotStopping(started)
-                ? readEvents(started.process(), startNanos)
+            registerProcessAndReturnWhetherToContinue(started)
+                ? readEventsAndReturnExitReason(started.process(), startNanos)
                 : "";
         return errorText.isEmpty() ? describeExitWithoutOutput(started.process()) : errorText;
       } finally {
@@ -234,7 +234,7 @@ final class ConntrackEvents {
           : "the program closed its output";
     }
 
-    private String readEvents(Process conntrackProcess, long startNanos)
+    private String readEventsAndReturnExitReason(Process conntrackProcess, long startNanos)
         throws InterruptedException {
       byte[] bytes = new byte[READ_BYTES];
       int last = 0;
@@ -287,7 +287,7 @@ final class ConntrackEvents {
       // If a wrapper script exits, its child could keep the pipe open and block the reader thread,
       // so kill the orphans.
       CompletableFuture<Void> unused =
-          started.process().onExit().thenAcceptAsync(ended -> started.killOrphans());
+          started.process().onExit().thenAcceptAsync(ended -> started.killRemainingDescendants());
       started.process().getOutputStream().close();
       return started;
     }
@@ -304,15 +304,15 @@ final class ConntrackEvents {
     }
 
     void kill() {
-      warnIfChildProcessesSurvived(child.kill());
+      warnIfChildProcessesSurvived(child.tryKillWithTrackedDescendants());
     }
 
     /**
      * Kills the remaining descendants but leaves the pipe open, because the final error message may
      * still be unread.
      */
-    void killOrphans() {
-      warnIfChildProcessesSurvived(child.killRemainingDescendants());
+    void killRemainingDescendants() {
+      warnIfChildProcessesSurvived(child.tryKillRemainingDescendants());
     }
 
     private static void warnIfChildProcessesSurvived(boolean allChildrenExited) {

@@ -205,7 +205,7 @@ public final class JiffiesClock {
 
   private Calibration calibrate(JiffiesReader reader) throws IOException, InterruptedException {
     JiffiesReader.Reading first = reader.read();
-    OptionalLong sinceBoot = TickLength.estimateFromUptime(first, width);
+    OptionalLong sinceBoot = JiffyLengthEstimator.estimateFromUptime(first, width);
     long tick = sinceBoot.isPresent() ? sinceBoot.getAsLong() : measureTickNanos(reader, first);
     Calibration result = new Calibration(reader, tick, first);
     // Spread the readings of the jiffies counter over two ticks, so that some fall just after the
@@ -224,9 +224,9 @@ public final class JiffiesClock {
       JiffiesReader.Reading next = reader.read();
       result.addReading(next);
       if (i < READINGS / 2) {
-        beginOfFirstHalf = Math.min(beginOfFirstHalf, result.estimateCalibrationStartNanos(next));
+        beginOfFirstHalf = Math.min(beginOfFirstHalf, result.estimateNanoTimeAtBaseJiffies(next));
       } else {
-        beginOfSecondHalf = Math.min(beginOfSecondHalf, result.estimateCalibrationStartNanos(next));
+        beginOfSecondHalf = Math.min(beginOfSecondHalf, result.estimateNanoTimeAtBaseJiffies(next));
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
         // A new tick started between the previous reading of the jiffies counter and this one. The
@@ -237,7 +237,7 @@ public final class JiffiesClock {
       last = next;
       lastReadStartNanos = readStartNanos;
     }
-    awaitTick(reader, first);
+    awaitJiffiesCounterChange(reader, first);
     // The first and the second half of the readings each give an estimate of the offset between
     // jiffies and System.nanoTime(). The estimates differ if the jiffies counter lagged, as it can
     // in a busy virtual machine. Report at least that difference as the calibration error.
@@ -245,7 +245,7 @@ public final class JiffiesClock {
     return result;
   }
 
-  private static void awaitTick(JiffiesReader reader, JiffiesReader.Reading first)
+  private static void awaitJiffiesCounterChange(JiffiesReader reader, JiffiesReader.Reading first)
       throws IOException, InterruptedException {
     while (reader.read().jiffies() == first.jiffies()) {
       if (System.nanoTime() - first.sampledAtNanos() > STALL_TIMEOUT_NANOS) {
@@ -257,8 +257,8 @@ public final class JiffiesClock {
 
   private long measureTickNanos(JiffiesReader reader, JiffiesReader.Reading first)
       throws IOException, InterruptedException {
-    Thread.sleep(TickLength.MIN_SAMPLE_GAP_NANOS / 1_000_000 + 10);
-    return TickLength.measureTickNanosBetween(first, reader.read(), width);
+    Thread.sleep(JiffyLengthEstimator.MIN_SAMPLE_GAP_NANOS / 1_000_000 + 10);
+    return JiffyLengthEstimator.measureTickNanosBetween(first, reader.read(), width);
   }
 
   /** The measured offset between the jiffies counter and {@link System#nanoTime()}. */
@@ -286,7 +286,7 @@ public final class JiffiesClock {
     void addReading(JiffiesReader.Reading reading) {
       observed = reading.jiffies();
       observedNanos = System.nanoTime();
-      long begin = estimateCalibrationStartNanos(reading);
+      long begin = estimateNanoTimeAtBaseJiffies(reading);
       if (begin - baseNanos < 0) {
         baseNanos = begin;
       }
@@ -297,7 +297,7 @@ public final class JiffiesClock {
      * baseJiffies}) began. The estimate can be too late but never too early, because a reading is
      * always taken after its tick has begun.
      */
-    private long estimateCalibrationStartNanos(JiffiesReader.Reading reading) {
+    private long estimateNanoTimeAtBaseJiffies(JiffiesReader.Reading reading) {
       return reading.sampledAtNanos() - width.since(reading.jiffies(), baseJiffies) * tick;
     }
 
@@ -310,7 +310,7 @@ public final class JiffiesClock {
         // reading also looks late if this thread is descheduled during the read.
         for (int i = 0; i < CONFIRM_READINGS; i++) {
           JiffiesReader.Reading reading = reader.read();
-          long late = estimateCalibrationStartNanos(reading) - baseNanos;
+          long late = estimateNanoTimeAtBaseJiffies(reading) - baseNanos;
           addReading(reading);
           if (late <= tick + MAX_LAG_NANOS) {
             inTimeNanos = observedNanos;

@@ -79,7 +79,7 @@ public final class KernelTable {
   }
 
   /** Returns whether the kernel has destroyed the table that was last opened. */
-  boolean isKernelTableDestroyed() {
+  boolean wasRemovedFromKernelSinceOpened() {
     TableFiles.Sight last = handle;
     return last != null && !last.isThere();
   }
@@ -90,7 +90,7 @@ public final class KernelTable {
    * @return the addresses of the cached rows that a scan had already found missing before the table
    *     was destroyed
    */
-  List<RecentAddress> clearCacheAndListPreviouslyDeletedAddresses() {
+  List<RecentAddress> clearCacheAndListAddressesMissingFromScans() {
     List<RecentAddress> before = new ArrayList<>();
     for (CachedRecentRow known : rows.values()) {
       if (known.missedScans > 0) {
@@ -129,7 +129,7 @@ public final class KernelTable {
    */
   public boolean isTruth() {
     WriteOrder.Fence now = leaderFence;
-    return now != null && now.holds() && !isKernelTableDestroyed();
+    return now != null && now.holds() && !wasRemovedFromKernelSinceOpened();
   }
 
   /**
@@ -182,7 +182,7 @@ public final class KernelTable {
   public List<RecentEntry> stampedUntil(long untilMs, JiffiesWidth width) {
     List<RecentEntry> entries = new ArrayList<>();
     for (CachedRecentRow known : rows.values()) {
-      RecentEntry entry = known.entryRestoredWithoutOriginalTimestamp(width);
+      RecentEntry entry = known.sourceEntryIfRowHasRestoreTimestamp(width);
       if (entry != null && entry.lastSeenMs() <= untilMs) {
         entries.add(entry);
       }
@@ -214,7 +214,7 @@ public final class KernelTable {
   public void settled(RecentAddress address) {
     CachedRecentRow known = rows.get(address);
     if (known != null) {
-      known.useKernelTimestampForExpiry();
+      known.stopExpiringWithReplicatedEntry();
     }
   }
 

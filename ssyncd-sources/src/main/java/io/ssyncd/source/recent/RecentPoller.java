@@ -33,7 +33,7 @@ final class RecentPoller implements Runnable {
   private final Reporter reporter;
   private final RecentTableTracker tableTracker;
   private final PollSchedule schedule;
-  private final RecentEntryExpiry expiry;
+  private final ExpiredRecentEntryDeleter expiry;
   private final Semaphore wake = new Semaphore(0);
 
   /** The tables that this poller has scanned at least once. */
@@ -80,7 +80,7 @@ final class RecentPoller implements Runnable {
     this.reporter = new Reporter(intake, health);
     this.tableTracker = new RecentTableTracker(tables, health, reporter);
     this.schedule = new PollSchedule(tables.config().interval());
-    this.expiry = new RecentEntryExpiry(tables, reporter);
+    this.expiry = new ExpiredRecentEntryDeleter(tables, reporter);
   }
 
   /**
@@ -118,7 +118,7 @@ final class RecentPoller implements Runnable {
    * Returns the scan cost and interval of the table that is most expensive to scan. May be called
    * from any thread.
    */
-  PollSchedule.Pace scanTimingOfMostExpensiveTable() {
+  PollSchedule.Pace scanCostAndIntervalOfSlowestTable() {
     return latestScanStats;
   }
 
@@ -185,7 +185,7 @@ final class RecentPoller implements Runnable {
 
   private void pollDueTables() throws InterruptedException {
     hasPolled = true;
-    if (tableTracker.refreshTableList(System.nanoTime())) {
+    if (tableTracker.refreshTableListAndReturnWhetherChanged(System.nanoTime())) {
       scannedTables.retainAll(tableTracker.existingTables());
       tablesToResync.retainAll(tableTracker.existingTables());
       schedule.retain(tableTracker.existingTables());
@@ -211,7 +211,7 @@ final class RecentPoller implements Runnable {
       expiry.deleteExpiredIfDue(scannedTables, System.nanoTime());
     }
     reporter.confirm();
-    writeBackWanted |= tableTracker.checkAndClearRestoreNeeded();
+    writeBackWanted |= tableTracker.hasNewTableAppearedSinceLastCall();
     if (writeBackWanted && writeBack.request(System.nanoTime())) {
       writeBackWanted = false;
       reporter.replaced();
@@ -277,7 +277,7 @@ final class RecentPoller implements Runnable {
       long cost = ProcessorTime.nanos() - begin - (nestedScanCpuNanos - before);
       health.look();
       health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
-      if (table.isKernelTableDestroyed()) {
+      if (table.wasRemovedFromKernelSinceOpened()) {
         // The kernel destroyed the table during the scan. Discard the result, because it may mix
         // rows of the destroyed table and of a new table with the same name.
         tableTracker.markTableListStale();
@@ -292,7 +292,7 @@ final class RecentPoller implements Runnable {
       tableTracker.markTableListStale();
       schedule.skip(name, System.nanoTime());
     } catch (IOException e) {
-      if (table.isKernelTableDestroyed()) {
+      if (table.wasRemovedFromKernelSinceOpened()) {
         // The read failed because the kernel destroyed the table, so reschedule the scan without a
         // warning.
         tableTracker.markTableListStale();
@@ -320,8 +320,8 @@ final class RecentPoller implements Runnable {
   private boolean publishChanges(
       KernelTable table, RecentTableScan completedScan, boolean compareWithReplicatedState)
       throws InterruptedException {
-    RecentChangeDetector changes =
-        new RecentChangeDetector(table, completedScan, tables.clock(), reporter);
+    RecentTableChangePublisher changes =
+        new RecentTableChangePublisher(table, completedScan, tables.clock(), reporter);
     try {
       boolean changed;
       if (reporter.isStandby()) {
@@ -354,8 +354,8 @@ final class RecentPoller implements Runnable {
    */
   private void onTableRecreated(KernelTable table) {
     int rows = table.knownRows();
-    List<RecentAddress> before = table.clearCacheAndListPreviouslyDeletedAddresses();
-    RecentChangeDetector.publishDeletionsThatPrecededTableDestruction(table, before, reporter);
+    List<RecentAddress> before = table.clearCacheAndListAddressesMissingFromScans();
+    RecentTableChangePublisher.publishDeletionsSeenBeforeTableWasRemoved(table, before, reporter);
     if (rows > before.size()) {
       String text =
           "The xt_recent table "

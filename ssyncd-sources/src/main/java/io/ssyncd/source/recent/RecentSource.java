@@ -8,7 +8,7 @@ import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.session.Feed;
 import io.ssyncd.source.polled.PollSchedule;
 import io.ssyncd.source.polled.SourceHealth;
-import io.ssyncd.source.polled.StandbyAdapter;
+import io.ssyncd.source.polled.StandbyIntakeAdapter;
 import io.ssyncd.source.polled.WriteBack;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * the table, at most once per {@link WriteBack#PAUSE}.
  *
  * <p>If a policy sets a lifetime, expired entries leave the replicated state once the kernel no
- * longer holds them; see {@link RecentEntryExpiry}.
+ * longer holds them; see {@link ExpiredRecentEntryDeleter}.
  */
 public final class RecentSource implements SessionSource {
   private final KernelTables tables;
@@ -73,7 +73,7 @@ public final class RecentSource implements SessionSource {
    */
   @Override
   public synchronized void startReportingChangesOnFollower(StandbyIntake intake, long sinceMs) {
-    Intake packets = new StandbyAdapter(intake, sinceMs, record -> true);
+    Intake packets = new StandbyIntakeAdapter(intake, sinceMs, record -> true);
     startPoller(
         new RecentPoller(tables, packets, new SourceHealth(), new WriteBack(), conntrackCheck),
         PollingMode.STANDBY);
@@ -150,7 +150,7 @@ public final class RecentSource implements SessionSource {
             "conntrack_hints",
             "Number of times that a new flow reported by conntrack requested a scan of the"
                 + " xt_recent tables ahead of schedule.",
-            newFlows.nonEmptyOutputReadCount()));
+            newFlows.outputChunkCount()));
     all.add(
         Figure.counter(
             "conntrack_restarts",
@@ -158,7 +158,7 @@ public final class RecentSource implements SessionSource {
             newFlows.restartCount()));
     RecentPoller current = poller;
     PollSchedule.Pace pace =
-        current == null ? PollSchedule.Pace.NONE : current.scanTimingOfMostExpensiveTable();
+        current == null ? PollSchedule.Pace.NONE : current.scanCostAndIntervalOfSlowestTable();
     all.add(
         Figure.counter(
             "recent_looks",

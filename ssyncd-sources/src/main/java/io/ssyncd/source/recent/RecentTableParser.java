@@ -35,7 +35,7 @@ public final class RecentTableParser {
   private final String table;
   private final RowHandler handler;
   private final RowView row;
-  private final RowCursor cursor = new RowCursor();
+  private final RecentRowTokenizer cursor = new RecentRowTokenizer();
 
   /**
    * Buffers a row that continues in the next chunk. This is rare, because the kernel's chunks
@@ -74,11 +74,11 @@ public final class RecentTableParser {
     for (int i = from; i < end; i++) {
       if (bytes[i] == '\n') {
         if (length == 0) {
-          handleLine(bytes, at, i);
+          parseLineAndEmitRow(bytes, at, i);
           offset += i + 1 - at;
         } else {
           appendPartialLine(bytes, at, i + 1 - at);
-          handleLine(partialLine, 0, length - 1);
+          parseLineAndEmitRow(partialLine, 0, length - 1);
           offset += length;
           length = 0;
         }
@@ -117,7 +117,7 @@ public final class RecentTableParser {
     return line - 1;
   }
 
-  private void handleLine(byte[] bytes, int from, int to) {
+  private void parseLineAndEmitRow(byte[] bytes, int from, int to) {
     if (skipping) {
       skipping = false;
     } else if (line > MAX_ROWS) {

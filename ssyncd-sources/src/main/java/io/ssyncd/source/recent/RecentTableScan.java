@@ -39,7 +39,8 @@ final class RecentTableScan implements RowHandler {
   public void row(RowView row) {
     maxHits = Math.max(maxHits, row.stamps());
     CachedRecentRow known = table.rows.get(row.address());
-    if (known != null && known.missedScans >= RecentChangeDetector.MISSED_SCANS_BEFORE_DELETE) {
+    if (known != null
+        && known.missedScans >= RecentTableChangePublisher.MISSED_SCANS_BEFORE_DELETE) {
       // Earlier scans missed this row, so its deletion was already submitted for replication. The
       // row has reappeared, so treat it as new.
       table.rows.remove(row.address());
@@ -95,7 +96,7 @@ final class RecentTableScan implements RowHandler {
   }
 
   /** Returns the cached rows that this scan did not find. */
-  List<CachedRecentRow> missingRows() {
+  List<CachedRecentRow> cachedRowsMissingFromScan() {
     if (seen >= table.rows.size()) {
       return List.of();
     }

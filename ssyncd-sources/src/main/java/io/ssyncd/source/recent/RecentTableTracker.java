@@ -44,8 +44,8 @@ final class RecentTableTracker {
   }
 
   /**
-   * Forces the next {@link #refreshTableList} to list the xt_recent directory again. Called when a
-   * table's file was not found.
+   * Forces the next {@link #refreshTableListAndReturnWhetherChanged} to list the xt_recent
+   * directory again. Called when a table's file was not found.
    */
   void markTableListStale() {
     stale = true;
@@ -55,7 +55,7 @@ final class RecentTableTracker {
    * Lists the xt_recent tables again if the scan interval has passed or {@link #markTableListStale}
    * was called. Returns whether the set of tables changed.
    */
-  boolean refreshTableList(long now) {
+  boolean refreshTableListAndReturnWhetherChanged(long now) {
     if (!stale && now - listedAt < tables.config().interval().toNanos()) {
       return false;
     }
@@ -64,7 +64,7 @@ final class RecentTableTracker {
     List<String> names = listTables();
     boolean changed = names.size() != present.size() || !present.containsAll(names);
     if (changed) {
-      handleRemovedTables(names);
+      forgetTablesRemovedFromKernel(names);
       names.forEach(this::trackTableIfNew);
     }
     first = false;
@@ -79,7 +79,7 @@ final class RecentTableTracker {
    * Returns whether a new xt_recent table has appeared since the previous call, so that the
    * replicated entries must be written to it. Resets the flag.
    */
-  boolean checkAndClearRestoreNeeded() {
+  boolean hasNewTableAppearedSinceLastCall() {
     boolean appeared = restoreNeeded;
     restoreNeeded = false;
     return appeared;
@@ -119,7 +119,7 @@ final class RecentTableTracker {
     return !held.isEmpty() && held.stream().allMatch(tables::isElsewhere);
   }
 
-  private void handleRemovedTables(List<String> existingTableNames) {
+  private void forgetTablesRemovedFromKernel(List<String> existingTableNames) {
     Set<String> gone = new TreeSet<>(present);
     gone.removeAll(existingTableNames);
     for (String name : gone) {
@@ -127,8 +127,9 @@ final class RecentTableTracker {
       table.lock().lock();
       try {
         int rows = table.knownRows();
-        List<RecentAddress> before = table.clearCacheAndListPreviouslyDeletedAddresses();
-        RecentChangeDetector.publishDeletionsThatPrecededTableDestruction(table, before, reporter);
+        List<RecentAddress> before = table.clearCacheAndListAddressesMissingFromScans();
+        RecentTableChangePublisher.publishDeletionsSeenBeforeTableWasRemoved(
+            table, before, reporter);
         log.warn(
             "The xt_recent table {} has disappeared. Its {} entries stay in the replicated state.",
             name,

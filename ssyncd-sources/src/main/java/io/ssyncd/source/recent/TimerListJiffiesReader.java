@@ -128,7 +128,7 @@ final class TimerListJiffiesReader implements JiffiesReader {
   private long parseNumber(CharSequence text, int from) throws IOException {
     byte[] digits =
         text.subSequence(from, text.length()).toString().getBytes(StandardCharsets.ISO_8859_1);
-    RowCursor cursor = new RowCursor();
+    RecentRowTokenizer cursor = new RecentRowTokenizer();
     cursor.reset(digits, 0, digits.length);
     if (!cursor.tryParseUnsignedDecimal()) {
       throw new IOException("expected a number in this line of " + file + ": " + text);

@@ -72,7 +72,7 @@ class FieldTypesTest {
   }
 
   @Test
-  void unsupportedTypeCodesYieldEmpty() {
+  void findsNoFieldTypesForUnsupportedNftTypeCodes() {
     assertThat(FieldTypes.of(0)).contains(FieldTypes.NONE);
     assertThat(FieldTypes.of(0x29)).isEqualTo(Optional.empty());
     assertThat(FieldTypes.of(0x7 << 6 | 0x29)).isEmpty();

@@ -64,7 +64,7 @@ class HostMapsTest {
       assertThat(runProbe(enter, "-Dsome=thing").assertSuccess().stdout())
           .isEqualTo("NetlinkMaps 1\nnetlink\n");
       assertThat(runProbe(enter, "-Djffi.extract.dir=/proc/sys").assertSuccess().stdout())
-          .startsWith("NftProgramMaps 1\n")
+          .startsWith("CommandLineNftMaps 1\n")
           .doesNotContain("netlink");
     }
   }

@@ -200,7 +200,7 @@ class KernelMapsTest {
   /** A ruleset reload creates a different map, even if its name and contents are the same. */
   @ParameterizedTest
   @EnumSource
-  void recreatedMapHasANewIdentity(NftAccessMethod accessMethod) throws Exception {
+  void mapIdentityChangesOnRecreationButNotOnFlush(NftAccessMethod accessMethod) throws Exception {
     String table = "add table inet shop; add map " + CLIENTS + " { type ipv4_addr : mark; }";
     String[] changes = {
       "delete map inet shop clients; " + table,
@@ -332,7 +332,7 @@ class KernelMapsTest {
    */
   @ParameterizedTest
   @EnumSource
-  void omitsElementsWithARateLimit(NftAccessMethod accessMethod) throws Exception {
+  void listingOmitsElementsWithARateLimit(NftAccessMethod accessMethod) throws Exception {
     namespace.run(
         "nft",
         """
@@ -362,7 +362,7 @@ class KernelMapsTest {
   /** The kernel keeps an expired element for a few seconds, until its garbage collector runs. */
   @ParameterizedTest
   @EnumSource
-  void omitsExpiredElements(NftAccessMethod accessMethod) throws Exception {
+  void listingOmitsExpiredElements(NftAccessMethod accessMethod) throws Exception {
     try (NftMaps maps = accessMethod.open(namespace)) {
       MapShape map = createClientsMap(maps, "flags timeout; timeout 10m;");
       long end = System.currentTimeMillis() + 200;

@@ -15,7 +15,7 @@ enum NftAccessMethod {
   PROGRAM {
     @Override
     NftMaps open(NetworkNamespace namespace) {
-      return new NftProgramMaps(List.of("ip", "netns", "exec", namespace.name()));
+      return new CommandLineNftMaps(List.of("ip", "netns", "exec", namespace.name()));
     }
   };
 

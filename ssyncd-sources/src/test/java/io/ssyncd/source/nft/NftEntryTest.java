@@ -26,7 +26,7 @@ class NftEntryTest {
   private static final Bytes CLIENT = bytes("0a010007");
 
   @Test
-  void encodingMatchesTheReleasedBytes() {
+  void recordEncodingStaysCompatibleWithEarlierReleases() {
     NftEntry entry = NftEntry.of(CLIENTS, element(0x201, 0, NOW + 100_000), NOW);
     OpaqueRecord record = entry.toRecord();
     assertThat(record.key())
@@ -65,7 +65,7 @@ class NftEntryTest {
    * the remaining time is used.
    */
   @Test
-  void lifetimeIsTheLongerOfTimeoutAndRemainingTime() {
+  void lifetimeIsElementTimeoutOrRemainingTimeWhicheverIsLonger() {
     assertThat(NftEntry.of(CLIENTS, element(1, 0, NOW + 1), NOW).lifeMs()).isEqualTo(120_000);
     assertThat(NftEntry.of(CLIENTS, element(1, 9_000, NOW + 1), NOW).lifeMs()).isEqualTo(9_000);
     assertThat(NftEntry.of(CLIENTS, element(1, 0, NOW + 200_500), NOW).lifeMs()).isEqualTo(201_000);

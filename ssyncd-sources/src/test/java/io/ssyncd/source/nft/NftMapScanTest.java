@@ -7,7 +7,7 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.source.polled.Reporter;
 import io.ssyncd.source.polled.SourceHealth;
-import io.ssyncd.testkit.TableIntake;
+import io.ssyncd.testkit.InMemoryIntake;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
@@ -21,7 +21,7 @@ class NftMapScanTest {
   private static final Bytes FRESH = Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 3);
 
   private final MemoryMaps kernel = new MemoryMaps();
-  private final TableIntake intake = new TableIntake();
+  private final InMemoryIntake intake = new InMemoryIntake();
   private NftMapTracker map;
 
   @BeforeEach
@@ -32,8 +32,8 @@ class NftMapScanTest {
     putWithRemainingTime(OLD, LIFE / 2);
     putWithRemainingTime(GONE, LIFE / 2);
     putWithRemainingTime(FRESH, LIFE);
-    assertThat(new NftMapScan(map, 0, () -> false).scanWholeMap(kernel)).isTrue();
-    intake.clearOfferedMutations();
+    assertThat(new NftMapScan(map, 0, () -> false).scanAllAndCheckMapStillExists(kernel)).isTrue();
+    intake.clearAcceptedMutations();
   }
 
   private void putWithRemainingTime(Bytes client, long ms) {
@@ -46,31 +46,33 @@ class NftMapScanTest {
    * large map may come too late.
    */
   @Test
-  void expiryCheckLooksUpOnlyElementsCloseToExpiry() throws IOException {
+  void looksUpOnlyExpiringElementsBetweenFullScans() throws IOException {
     putWithRemainingTime(OLD, LIFE);
     kernel.remove(MAP, GONE);
     kernel.remove(MAP, FRESH);
 
-    assertThat(new NftMapScan(map, 0, () -> false).lookUpElementsThatExpireSoon(kernel)).isTrue();
-    assertThat(intake.offeredMutations()).hasSize(2);
+    assertThat(new NftMapScan(map, 0, () -> false).lookUpExpiringAndCheckMapStillExists(kernel))
+        .isTrue();
+    assertThat(intake.acceptedMutations()).hasSize(2);
     assertThat(map.wasElementSeenInLastScan(OLD)).isTrue();
     assertThat(map.keysNotSeenInThisScan(9, Long.MAX_VALUE)).containsExactly(FRESH);
     assertThat(intake.table().count(Kind.NFT)).isEqualTo(2);
 
-    assertThat(new NftMapScan(map, 0, () -> false).scanWholeMap(kernel)).isTrue();
+    assertThat(new NftMapScan(map, 0, () -> false).scanAllAndCheckMapStillExists(kernel)).isTrue();
     assertThat(intake.table().count(Kind.NFT)).isEqualTo(1);
   }
 
   @Test
-  void expiryCheckOfARecreatedMapDeletesNothing() throws IOException {
+  void lookupOfExpiringElementsDeletesNothingIfMapWasRecreated() throws IOException {
     kernel.createMap(MAP, 0);
 
-    assertThat(new NftMapScan(map, 0, () -> false).lookUpElementsThatExpireSoon(kernel)).isFalse();
-    assertThat(intake.offeredMutations()).isEmpty();
+    assertThat(new NftMapScan(map, 0, () -> false).lookUpExpiringAndCheckMapStillExists(kernel))
+        .isFalse();
+    assertThat(intake.acceptedMutations()).isEmpty();
   }
 
   @Test
-  void expiryCheckRunsLessOftenWhenItIsSlow() {
+  void slowLookupOfExpiringElementsRunsLessOften() {
     long quarter = TimeUnit.MILLISECONDS.toNanos(LIFE / 4);
     map.scheduleExpiryCheck(7, 1_000_000);
     assertThat(map.isExpiryCheckDue(6 + quarter)).isFalse();

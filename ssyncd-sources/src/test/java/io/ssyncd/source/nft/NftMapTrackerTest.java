@@ -10,7 +10,7 @@ import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.polled.Reporter;
 import io.ssyncd.source.polled.SourceHealth;
-import io.ssyncd.testkit.TableIntake;
+import io.ssyncd.testkit.InMemoryIntake;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -23,7 +23,7 @@ class NftMapTrackerTest {
   private static final Bytes TWO = mark(2);
   private static final long LIFE = MemoryMaps.TIMEOUT_MS;
 
-  private final TableIntake intake = new TableIntake();
+  private final InMemoryIntake intake = new InMemoryIntake();
   private final Reporter reporter = new Reporter(intake, new SourceHealth());
   private long steadyMs = 1_000_000_000;
   private long setMs;
@@ -49,12 +49,13 @@ class NftMapTrackerTest {
    * mutations.
    */
   private List<Mutation> poll(Bytes data, long leftMs) {
-    intake.clearOfferedMutations();
+    intake.clearAcceptedMutations();
     map.beginScan();
-    boolean reported = map.onElementSeen(element(data, leftMs), clock.behindMillis());
+    boolean reported =
+        map.recordElementAndReplicateIfChanged(element(data, leftMs), clock.behindMillis());
     map.endScan();
-    assertThat(intake.offeredMutations()).hasSize(reported ? 1 : 0);
-    return intake.offeredMutations();
+    assertThat(intake.acceptedMutations()).hasSize(reported ? 1 : 0);
+    return intake.acceptedMutations();
   }
 
   private Element element(Bytes data, long leftMs) {
@@ -71,7 +72,7 @@ class NftMapTrackerTest {
 
   private void replicate(Bytes data, long leftMs) {
     NftEntry entry = NftEntry.of(shape, element(data, leftMs), clock.millis());
-    intake.apply(new Mutation.Put(entry.toRecord()));
+    intake.applyAsIfCommittedByAnotherMember(new Mutation.Put(entry.toRecord()));
   }
 
   @Test
@@ -166,11 +167,11 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void firstPollsDoNotReplicateElementThatClusterDeleted() {
+  void doesNotReplicateDeletedElementStillInKernelAtStartup() {
     // Use the real time, because the replicated state timestamps deletions with the system clock.
     steadyMs = System.currentTimeMillis();
     replicate(ONE, LIFE - 10_000);
-    intake.apply(new Mutation.Delete(key()));
+    intake.applyAsIfCommittedByAnotherMember(new Mutation.Delete(key()));
 
     assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
     assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
@@ -179,8 +180,8 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void doesNotReplicateElementPurgedWhileDaemonWasDown() {
-    intake.recordBulkDeletionTime(key().scope(), steadyMs);
+  void doesNotReplicateElementThatClusterPurgedWhileDaemonWasDown() {
+    intake.recordBulkDeletionTimeWithoutDeleting(key().scope(), steadyMs);
 
     assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
     assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
@@ -200,8 +201,8 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void ignoresPurgedElementEvenIfFirstPollMissedIt() {
-    intake.recordBulkDeletionTime(key().scope(), steadyMs);
+  void ignoresElementThatClusterPurgedEvenIfFirstPollMissedIt() {
+    intake.recordBulkDeletionTimeWithoutDeleting(key().scope(), steadyMs);
     pollWithoutTheElement();
     assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
     steadyMs += 1_000;
@@ -239,7 +240,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void replicatesDeletedElementThatReappearsInKernelAfterManyPolls() {
+  void treatsDeletedElementAsNewIfSeenLongAfterStartup() {
     replicate(ONE, LIFE);
     steadyMs = deleteRecord() + 1_000;
     for (int i = 0; i <= NftMapTracker.STALE_CHECK_SCANS; i++) {
@@ -278,28 +279,29 @@ class NftMapTrackerTest {
   private void pollWithoutTheElement() {
     map.beginScan();
     boolean unused =
-        map.removeElementsNotSeenInThisScan(map.keysNotSeenInThisScan(1, Long.MAX_VALUE));
+        map.replicateDeletionOfVanishedElements(map.keysNotSeenInThisScan(1, Long.MAX_VALUE));
     map.endScan();
   }
 
   /** Deletes the record as another leader would, and returns the recorded time of the deletion. */
   private long deleteRecord() {
-    intake.apply(new Mutation.Delete(key()));
+    intake.applyAsIfCommittedByAnotherMember(new Mutation.Delete(key()));
     return intake.table().droppedAtMs(key()).orElseThrow();
   }
 
   @Test
-  void deletesOnlyElementsThatALookupConfirmsAsMissing() {
+  void keepsElementMissingFromListingIfLookupByKeyFindsIt() {
     poll(ONE, LIFE);
-    intake.clearOfferedMutations();
+    intake.clearAcceptedMutations();
     map.beginScan();
     assertThat(map.keysNotSeenInThisScan(10, Long.MAX_VALUE)).containsExactly(CLIENT);
-    boolean unused = map.onElementSeen(element(ONE, LIFE), 0);
-    assertThat(map.removeElementsNotSeenInThisScan(List.of(CLIENT))).isFalse();
-    assertThat(intake.offeredMutations()).isEmpty();
+    boolean unused = map.recordElementAndReplicateIfChanged(element(ONE, LIFE), 0);
+    assertThat(map.replicateDeletionOfVanishedElements(List.of(CLIENT))).isFalse();
+    assertThat(intake.acceptedMutations()).isEmpty();
 
     map.beginScan();
-    assertThat(map.removeElementsNotSeenInThisScan(map.keysNotSeenInThisScan(10, Long.MAX_VALUE)))
+    assertThat(
+            map.replicateDeletionOfVanishedElements(map.keysNotSeenInThisScan(10, Long.MAX_VALUE)))
         .isTrue();
     assertThat(intake.table().get(key())).isNull();
     assertThat(map.wasElementSeenInLastScan(CLIENT))
@@ -310,13 +312,13 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void resyncRecoversChangesThatWereNotReplicated() {
+  void resyncRecoversBackendChangeDroppedByFullIngestQueue() {
     poll(ONE, LIFE);
     intake.setQueueFull(true);
     steadyMs += 60_000;
-    boolean unused = map.onElementSeen(element(TWO, LIFE), 0);
+    boolean unused = map.recordElementAndReplicateIfChanged(element(TWO, LIFE), 0);
     intake.setQueueFull(false);
-    map.requestResync();
+    map.compareWithReplicatedStateOnNextScan();
 
     assertThat(poll(TWO, LIFE)).hasSize(1);
     assertThat(poll(TWO, LIFE)).isEmpty();
@@ -325,7 +327,7 @@ class NftMapTrackerTest {
 
   @Test
   void elementsWithoutAnExpiryAreNotReplicated() {
-    assertThat(map.onElementSeen(new Element(CLIENT, ONE, 0, 0), 0)).isFalse();
+    assertThat(map.recordElementAndReplicateIfChanged(new Element(CLIENT, ONE, 0, 0), 0)).isFalse();
     assertThat(map.keysNotSeenInThisScan(10, Long.MAX_VALUE)).isEmpty();
     assertThat(Optional.ofNullable(intake.table().get(key()))).isEmpty();
   }

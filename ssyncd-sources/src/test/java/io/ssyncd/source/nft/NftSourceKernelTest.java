@@ -11,8 +11,8 @@ import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.polled.Reporter;
 import io.ssyncd.source.polled.SourceHealth;
+import io.ssyncd.testkit.InMemoryIntake;
 import io.ssyncd.testkit.NetworkNamespace;
-import io.ssyncd.testkit.TableIntake;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -43,7 +43,7 @@ class NftSourceKernelTest {
   private static final Bytes MARK = Bytes.of((byte) 0, (byte) 2, (byte) 0, (byte) 0);
   private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
 
-  private final TableIntake intake = new TableIntake();
+  private final InMemoryIntake intake = new InMemoryIntake();
   private NetworkNamespace namespace;
   private NftMaps maps;
   private NftSource source;
@@ -140,7 +140,7 @@ class NftSourceKernelTest {
    * deletes elements in the middle of a listing, so that it does not depend on timing.
    */
   @Test
-  void elementsOmittedFromAListingAreNotDeleted() throws Exception {
+  void keepsLiveElementsThatKernelSkipsWhileListingAShrinkingMap() throws Exception {
     MapShape shape = maps.find(MAP).orElseThrow();
     List<Bytes> staying = clients(0, 10_000);
     List<Bytes> leaving = clients(10_000, 20_000);
@@ -149,7 +149,7 @@ class NftSourceKernelTest {
         new NftMapTracker(shape, new Reporter(intake, new SourceHealth()), HostClock.system(), 10);
     // Look up every key, because any listing may be incomplete.
     for (Element element : maps.get(shape, clients(0, 20_000))) {
-      boolean unused = map.onElementSeen(element, 0);
+      boolean unused = map.recordElementAndReplicateIfChanged(element, 0);
     }
     assertThat(replicatedCount()).isEqualTo(20_000);
 
@@ -163,14 +163,15 @@ class NftSourceKernelTest {
                   delete(secondSocket, shape, leaving);
                 }
               });
-      assertThat(new NftMapScan(map, 0, () -> false).scanWholeMap(shrinking)).isTrue();
+      assertThat(new NftMapScan(map, 0, () -> false).scanAllAndCheckMapStillExists(shrinking))
+          .isTrue();
     }
     assertThat(listed.containsAll(staying)).as("the listing was complete").isFalse();
     // A second scan detects the elements that were deleted after the first scan had listed them.
-    assertThat(new NftMapScan(map, 0, () -> false).scanWholeMap(maps)).isTrue();
+    assertThat(new NftMapScan(map, 0, () -> false).scanAllAndCheckMapStillExists(maps)).isTrue();
 
     Set<Bytes> deleted =
-        intake.offeredMutations().stream()
+        intake.acceptedMutations().stream()
             .filter(Mutation.Delete.class::isInstance)
             .map(each -> NftEntry.registers((OpaqueKey) ((Mutation.Delete) each).key()))
             .collect(Collectors.toSet());
@@ -232,7 +233,7 @@ class NftSourceKernelTest {
     await().atMost(AWAIT_TIMEOUT).until(() -> replicatedCount() == 10_000);
 
     reloadRuleset();
-    await().atMost(AWAIT_TIMEOUT).until(() -> intake.restoreRequestCount() == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> intake.localRecordRestoreRequestCount() == 1);
     assertThat(replicatedCount()).isEqualTo(10_000);
 
     source.stop();
@@ -242,12 +243,12 @@ class NftSourceKernelTest {
     await().until(() -> pollCount() > pollsBefore + 1);
     namespace.run("nft", "flush map " + MAP);
     await().atMost(AWAIT_TIMEOUT).until(() -> replicatedCount() == 0);
-    assertThat(intake.restoreRequestCount()).isEqualTo(1);
+    assertThat(intake.localRecordRestoreRequestCount()).isEqualTo(1);
   }
 
   /** The poll interval is one hour, so only a connection event can reveal the new client. */
   @Test
-  void newClientIsReportedWithoutAPoll() throws Exception {
+  void connectionEventReportsNewClientWithoutAPoll() throws Exception {
     namespace.addLoopbackAddress("10.0.0.1");
     namespace.addLoopbackAddress("10.0.0.2");
     source = new NftSource(config(Duration.ofHours(1)));
@@ -266,7 +267,7 @@ class NftSourceKernelTest {
   }
 
   @Test
-  void idleClientIsReplicatedWithItsExactExpiry() throws Exception {
+  void replicatedExpiryMatchesKernelOnceClientStopsSending() throws Exception {
     namespace.addLoopbackAddress("10.0.0.1");
     start();
     namespace.sendUdpPacketsToSelf("10.0.0.1", 1);

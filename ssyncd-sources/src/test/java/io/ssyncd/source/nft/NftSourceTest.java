@@ -8,7 +8,7 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
-import io.ssyncd.testkit.TableIntake;
+import io.ssyncd.testkit.InMemoryIntake;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -26,7 +26,7 @@ class NftSourceTest {
   private static final Bytes ONE = Bytes.of((byte) 0, (byte) 1, (byte) 0, (byte) 0);
 
   private final MemoryMaps kernel = new MemoryMaps();
-  private final TableIntake intake = new TableIntake();
+  private final InMemoryIntake intake = new InMemoryIntake();
   private final NftConfig config =
       new NftConfig(
           new MapGlobs(List.of("inet shop *")),
@@ -74,7 +74,7 @@ class NftSourceTest {
     }
     source.start(intake);
     await().until(() -> replicatedCount() == clients);
-    intake.clearOfferedMutations();
+    intake.clearAcceptedMutations();
   }
 
   /** Waits until two more polls have started and finished. */
@@ -101,12 +101,12 @@ class NftSourceTest {
     kernel.setHidden(client(1), true);
     kernel.setHidden(client(2), true);
     awaitTwoPolls();
-    assertThat(intake.offeredMutations()).isEmpty();
+    assertThat(intake.acceptedMutations()).isEmpty();
 
     kernel.remove(MAP, client(2));
     await().until(() -> replicatedCount() == 8);
     awaitTwoPolls();
-    assertThat(intake.offeredMutations()).containsExactly(new Mutation.Delete(key(2)));
+    assertThat(intake.acceptedMutations()).containsExactly(new Mutation.Delete(key(2)));
   }
 
   @Test
@@ -115,7 +115,7 @@ class NftSourceTest {
     kernel.flush(MAP);
 
     await().until(() -> replicatedCount() == 0);
-    assertThat(intake.restoreRequestCount()).isZero();
+    assertThat(intake.localRecordRestoreRequestCount()).isZero();
   }
 
   @Test
@@ -123,13 +123,13 @@ class NftSourceTest {
     startWith(9);
     kernel.createMap(MAP, 0);
 
-    await().until(() -> intake.restoreRequestCount() == 1);
+    await().until(() -> intake.localRecordRestoreRequestCount() == 1);
     assertThat(warnings()).containsExactly("table-emptied");
     kernel.createMap(MAP, 0);
     awaitTwoPolls();
-    assertThat(intake.restoreRequestCount()).as("so soon").isEqualTo(1);
+    assertThat(intake.localRecordRestoreRequestCount()).as("so soon").isEqualTo(1);
     assertThat(replicatedCount()).isEqualTo(9);
-    assertThat(intake.offeredMutations()).isEmpty();
+    assertThat(intake.acceptedMutations()).isEmpty();
   }
 
   @Test
@@ -140,7 +140,7 @@ class NftSourceTest {
     NftSource next = new NftSource(config, () -> kernel, map -> true);
     try {
       next.start(intake);
-      await().until(() -> intake.restoreRequestCount() == 1);
+      await().until(() -> intake.localRecordRestoreRequestCount() == 1);
       assertThat(replicatedCount()).isEqualTo(3);
     } finally {
       next.stop();
@@ -179,10 +179,10 @@ class NftSourceTest {
     source.start(intake);
     await().until(() -> warnings().anyMatch("nft-map-missing"::equals));
     assertThat(replicatedCount()).isEqualTo(3);
-    assertThat(intake.restoreRequestCount()).isZero();
+    assertThat(intake.localRecordRestoreRequestCount()).isZero();
 
     kernel.createMap(MAP, 0);
-    await().until(() -> intake.restoreRequestCount() == 1);
+    await().until(() -> intake.localRecordRestoreRequestCount() == 1);
     assertThat(replicatedCount()).isEqualTo(3);
   }
 
@@ -262,7 +262,7 @@ class NftSourceTest {
     long overMs = System.currentTimeMillis() - NftExpirySweep.GRACE_MS - 1_000;
     for (int i = 0; i < 2; i++) {
       Element element = new Element(client(i), ONE, 0, overMs);
-      intake.apply(
+      intake.applyAsIfCommittedByAnotherMember(
           new Mutation.Put(NftEntry.of(kernel.shape(MAP), element, overMs - 1_000).toRecord()));
     }
     addClient(1);

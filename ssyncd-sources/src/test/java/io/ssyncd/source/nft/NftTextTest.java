@@ -20,7 +20,7 @@ class NftTextTest {
   private final List<Element> found = new ArrayList<>();
 
   @Test
-  void parsesOnlyElementsInsideTheElementList() throws Exception {
+  void ignoresElementSyntaxInsideNftComments() throws Exception {
     for (String line :
         List.of(
             "table ip t {",

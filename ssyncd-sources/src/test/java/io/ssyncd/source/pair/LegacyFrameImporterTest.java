@@ -15,7 +15,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.pound.FarmConfig;
-import io.ssyncd.testkit.TableIntake;
+import io.ssyncd.testkit.InMemoryIntake;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -33,7 +33,7 @@ class LegacyFrameImporterTest {
 
   @TempDir Path dir;
   private final AtomicLong now = new AtomicLong(T0);
-  private final TableIntake cluster = new TableIntake();
+  private final InMemoryIntake cluster = new InMemoryIntake();
   private @Nullable FarmConfig config;
   private LegacyFrameImporter importer;
 
@@ -117,10 +117,10 @@ class LegacyFrameImporterTest {
         .map(session -> session.key().service() + " " + session.backend())
         .containsExactlyInAnyOrder("0 1", "2863311530 3149594625", "2863311530 3149594625", "1 1");
 
-    cluster.clearOfferedMutations();
+    cluster.clearAcceptedMutations();
     receiveSession(0, "a", T0);
     receiveSession(0, "a", T0 + 1);
-    assertThat(cluster.offeredMutations()).isEmpty();
+    assertThat(cluster.acceptedMutations()).isEmpty();
     assertThat(http().unchanged()).isEqualTo(1);
     assertThat(http().thinned()).isEqualTo(1);
 
@@ -164,7 +164,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void deletionOfAllSessionsOfAServiceIsIgnored() throws Exception {
+  void keepsSessionsWhenLegacyMasterDeletesAllOfOneService() throws Exception {
     for (int i = 0; i < 5; i++) {
       receiveSession(0, "k" + i, T0);
       receiveSession(1, "k" + i, T0);
@@ -199,22 +199,22 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void recordResentAfterReconnectIsCountedOnce() throws Exception {
+  void sessionResentAfterReconnectCountsAsImportedOnlyOnce() throws Exception {
     receiveSession(0, "a", T0);
     receiveSession(0, "b", T0);
     importer.onDisconnected();
     importer.onConnected();
     receiveSession(0, "a", T0);
     assertThat(importer.importedKeys().countsByScope()).containsEntry(Scope.farm("f1"), 2);
-    assertThat(importer.importedKeys().countKeysLastReceivedBefore(2)).isEqualTo(1);
+    assertThat(importer.importedKeys().countKeysNotResentSinceConnection(2)).isEqualTo(1);
     assertThat(http().added()).isEqualTo(2);
     assertThat(http().unchanged()).isEqualTo(1);
   }
 
   @Test
-  void importsSessionOnlyIfSufficientlyNewerThanReplicatedVersion() throws Exception {
+  void skipsSessionOlderOrOnlySlightlyNewerThanReplicatedOne() throws Exception {
     config = farm(1, 1);
-    cluster.apply(new Mutation.Put(session(0, "a", T0 + 5_000)));
+    cluster.applyAsIfCommittedByAnotherMember(new Mutation.Put(session(0, "a", T0 + 5_000)));
     receiveSession(0, "a", T0);
     assertThat(http().older()).isEqualTo(1);
     receiveSession(0, "a", T0 + 6_000);
@@ -272,7 +272,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void correctsImportedTimestampsOnceLiveUpdateRevealsMastersClock() throws Exception {
+  void correctsImportedEntryAgesOnceLegacyMasterReportsANewClient() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
     importer.onFrame(new PairFrame.Entry(client(2), 64, 1, counter - 10 * HZ), false);
@@ -293,11 +293,11 @@ class LegacyFrameImporterTest {
     assertThat(recent().added()).isEqualTo(3);
     assertThat(recent().frames()).isEqualTo(3);
     importer.replicatePendingXtRecentEntries();
-    assertThat(cluster.offeredMutations()).hasSize(5);
+    assertThat(cluster.acceptedMutations()).hasSize(5);
   }
 
   @Test
-  void handlesAJiffiesResetAfterTheLegacyMasterReboots() throws Exception {
+  void entryAgesStayCorrectWhenLegacyMastersRebootResetsJiffies() throws Exception {
     long counter = (1L << 32) + 900L * 1_000_000;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
     importer.onFrame(new PairFrame.Entry(client(2), 64, 1, counter - 10 * HZ), false);
@@ -355,7 +355,7 @@ class LegacyFrameImporterTest {
     assertThat(http().refused()).containsEntry("empty-key", 1L);
     assertThat(http().refused()).containsEntry("not-from-a-master", 2L);
     assertThat(recent().refused()).containsEntry("family", 1L);
-    assertThat(cluster.offeredMutations()).isEmpty();
+    assertThat(cluster.acceptedMutations()).isEmpty();
   }
 
   /**
@@ -401,7 +401,7 @@ class LegacyFrameImporterTest {
    * in the meantime.
    */
   @Test
-  void ignoresLegacyMastersDeletionIfClientUsesTheNewCluster() throws Exception {
+  void keepsRecordDeletedByLegacyMasterIfUsedOnNewCluster() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     for (String key : new String[] {"used", "unused", "other"}) {
       receiveSession(0, key, T0);
@@ -410,13 +410,14 @@ class LegacyFrameImporterTest {
       importer.onFrame(new PairFrame.Entry(client(i), 64, 1, counter), true);
     }
     advanceTime(Duration.ofSeconds(5));
-    cluster.apply(new Mutation.Put(session(0, "used", T0 + 5_000)));
+    cluster.applyAsIfCommittedByAnotherMember(new Mutation.Put(session(0, "used", T0 + 5_000)));
     receiveDeletion(0, "used");
     receiveDeletion(0, "unused");
     importer.onFrame(new PairFrame.EntryGone(client(1)), true);
     importer.onFrame(new PairFrame.EntryGone(client(2)), true);
     advanceTime(Duration.ofSeconds(5));
-    cluster.apply(new Mutation.Put(new RecentEntry(client(1), 64, new long[] {now.get()})));
+    cluster.applyAsIfCommittedByAnotherMember(
+        new Mutation.Put(new RecentEntry(client(1), 64, new long[] {now.get()})));
     advanceTime(Duration.ofSeconds(61));
     assertThat(cluster.table().get(session(0, "used", 0).key())).isNotNull();
     assertThat(cluster.table().get(session(0, "unused", 0).key())).isNull();

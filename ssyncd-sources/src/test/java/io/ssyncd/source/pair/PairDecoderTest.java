@@ -70,7 +70,7 @@ class PairDecoderTest {
   }
 
   @Test
-  void decodesRecentEntriesWithTimestampRingsAndNulTerminatedNames() {
+  void decodesXtRecentUpdateAndDeleteFrames() {
     RecentKey key =
         new RecentKey("_f_0x200_sessions", Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 9));
     byte[] stream =

@@ -130,7 +130,7 @@ class PollScheduleTest {
    * regular poll, and so was useless.
    */
   @Test
-  void pollsImmediatelyOnRequestEvenWithManyTables() {
+  void earlyPollRequestTakesEffectImmediatelyEvenWithManyTables() {
     for (int i = 0; i < 100; i++) {
       recordUnchangedPolls("T" + i, 100_000);
     }

@@ -18,7 +18,7 @@ class RecentlyCreatedRecordsTest {
   }
 
   @Test
-  void recreatedSessionCountsAsNewOnlyAfterLongIdlePeriod() {
+  void recreatedSessionKeepsFirstCreationTimeUnlessLongIdle() {
     assertThat(recordCreationAndCheckIfRecent(0)).isTrue();
     for (int i = 1; i <= 4; i++) {
       assertThat(recordCreationAndCheckIfRecent(i * EXPIRY_MS / 2)).isFalse();
@@ -27,7 +27,7 @@ class RecentlyCreatedRecordsTest {
   }
 
   @Test
-  void recreatedSessionCountsAsNewAfterExpiryButNotAfterDeletion() {
+  void recreatedSessionGetsNewCreationTimeAfterExpiryButNotDeletion() {
     created.onDeleted(KEY, 0);
     assertThat(recordCreationAndCheckIfRecent(1_000)).isFalse();
     created.onExpired(KEY);

@@ -50,7 +50,7 @@ class DumpEndDetectorTest {
   }
 
   private Dump advance(int bytes, long atMs) throws IOException {
-    return dump.advanceAndReturnCompletedDump(bytes, atMs * MS, wire);
+    return dump.pollForCompletedDump(bytes, atMs * MS, wire);
   }
 
   @Test
@@ -71,7 +71,7 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void endMarkerIsNotSentBeforePoundHadTimeToStartTheDump() throws IOException {
+  void delaysEndMarkerSoThatPoundCanStartTheDump() throws IOException {
     wire.unsent = OptionalInt.of(0);
     assertThat(advance(0, 10)).isNull();
     assertThat(advance(0, 14)).isNull();
@@ -103,12 +103,12 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void concludesThatPoundSendsNoEventsIfDumpOmitsDummySession() throws IOException {
+  void concludesThatPoundSendsNoEventsIfDumpOmitsCanarySession() throws IOException {
     assertThat(runDumpToCompletion().liveness()).isEqualTo(Dump.Liveness.DEAF);
   }
 
   @Test
-  void dummySessionOfEarlierDumpDoesNotProveThatPoundIsAlive() throws IOException {
+  void canarySessionOfEarlierDumpDoesNotProvePoundSendsEvents() throws IOException {
     dump.onCanarySessionReported(OLDER);
     Dump done = runDumpToCompletion();
     assertThat(done.liveness()).isEqualTo(Dump.Liveness.UNPROVEN);

@@ -150,7 +150,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void rejectsAKeyThatPoundWouldTruncate() throws Exception {
+  void rejectsASessionKeyThatPoundWouldTruncate() throws Exception {
     for (Bytes key : new Bytes[] {Bytes.utf8("k".repeat(255)), Bytes.utf8("a\0b")}) {
       HttpSession session =
           new HttpSession(new HttpKey("shop", 0, 0, key), 0, Bytes.utf8("127.0.0.1"), NOW);
@@ -160,7 +160,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void expiryCheckHandlesExtremeTimestamps() throws Exception {
+  void sessionExpiryIsCorrectForExtremeLastAccessTimes() throws Exception {
     for (long lastAccessMs : new long[] {Long.MIN_VALUE, 0, Long.MAX_VALUE}) {
       HttpSession session =
           new HttpSession(new HttpKey("shop", 0, 0, KEY), 0, Bytes.utf8("127.0.0.1"), lastAccessMs);
@@ -196,7 +196,7 @@ class FarmConfigTest {
    */
   @ParameterizedTest
   @ValueSource(strings = {"f1 ", "f1 \t ", "\"f1\"", "\"f1\"  "})
-  void farmNameMatchesDespiteTrailingBlanksOrQuotes(String name) throws Exception {
+  void acceptsNameDirectiveWithTrailingBlanksOrQuotes(String name) throws Exception {
     Path file = file("f1.cfg", "\tNAME  " + name + "\r\nDaemon 0\r\n");
 
     assertThat(FarmConfig.read(file, "f1").name()).isEqualTo(name);

@@ -105,7 +105,7 @@ class FrameDecoderTest {
   }
 
   @Test
-  void ignoresTheFrameSizeField() {
+  void decodesFrameEvenIfItsSizeFieldIsWrong() {
     for (int size : new int[] {0, 5, 0x7F, 0x80, 0xFFFF}) {
       byte[] bytes = ProtocolCaptures.readCapture("10");
       bytes[3] = (byte) size;
@@ -116,7 +116,7 @@ class FrameDecoderTest {
   }
 
   @Test
-  void incompleteFrameIsBufferedAndCounted() {
+  void reportsBufferedByteCountOfIncompleteFrame() {
     byte[] bytes = ProtocolCaptures.readCapture("02");
     byte[] cutOff = Arrays.copyOf(bytes, 60);
 

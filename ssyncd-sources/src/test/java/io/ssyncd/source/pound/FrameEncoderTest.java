@@ -120,7 +120,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void longestFrameFitsAndHasACorrectSizeField() {
+  void longestFrameFillsMaximumSizeAndHasCorrectSizeField() {
     HttpSession longest =
         new HttpSession(
             new HttpKey("f".repeat(26), 1, 2, Bytes.utf8("k".repeat(254))),

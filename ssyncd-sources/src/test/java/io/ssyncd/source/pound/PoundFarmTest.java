@@ -258,7 +258,7 @@ class PoundFarmTest {
   }
 
   @Test
-  void detectsSessionsThatMayBelongToAGlobalService() throws Exception {
+  void detectsSessionsThatMayBelongToAServiceOutsideAnyListener() throws Exception {
     String global = service("Service \"all\"", "URL \".*\"", "10.0.0.9 8001", B3);
     PoundFarm farm = farm(on80(WEB) + global);
     assertThat(farm.mayBelongToGlobalService(sessionAt(0, 0, 0)))

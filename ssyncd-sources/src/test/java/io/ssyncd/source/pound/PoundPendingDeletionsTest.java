@@ -15,30 +15,30 @@ class PoundPendingDeletionsTest {
 
   @Test
   void deletionIsDueAtItsDeadline() {
-    held.add(key(0, "a"), 0L, 1000);
-    held.add(key(0, "b"), 0L, 2000);
-    assertThat(held.dueKeys(999)).isEmpty();
-    assertThat(held.dueKeys(1000)).containsExactly(key(0, "a"));
-    assertThat(held.dueKeys(2000)).containsExactly(key(0, "a"), key(0, "b"));
+    held.addUnlessFull(key(0, "a"), 0L, 1000);
+    held.addUnlessFull(key(0, "b"), 0L, 2000);
+    assertThat(held.keysDueForDeletion(999)).isEmpty();
+    assertThat(held.keysDueForDeletion(1000)).containsExactly(key(0, "a"));
+    assertThat(held.keysDueForDeletion(2000)).containsExactly(key(0, "a"), key(0, "b"));
   }
 
   @Test
   void keepsOriginalDeadlineWhenSessionIsDeletedTwice() {
-    held.add(key(0, "a"), 0L, 1000);
-    held.add(key(0, "a"), 0L, 5000);
-    assertThat(held.dueKeys(1000)).hasSize(1);
+    held.addUnlessFull(key(0, "a"), 0L, 1000);
+    held.addUnlessFull(key(0, "a"), 0L, 5000);
+    assertThat(held.keysDueForDeletion(1000)).hasSize(1);
     assertThat(held.size()).isEqualTo(1);
   }
 
   @Test
   void submittedDeletionStaysPendingUntilCommitted() {
-    held.add(key(0, "a"), 0L, 1000);
+    held.addUnlessFull(key(0, "a"), 0L, 1000);
     held.markDeletionSubmitted(key(0, "a"));
-    assertThat(held.dueKeys(1000)).isEmpty();
+    assertThat(held.keysDueForDeletion(1000)).isEmpty();
     assertThat(held.unsubmittedDeletionCount(Mirror.ServiceId.of(key(0, "a")))).isZero();
     assertThat(held.submittedButUncommittedKeys()).containsExactly(key(0, "a"));
     held.markSubmittedDeletionsForRetry();
-    assertThat(held.dueKeys(1000)).containsExactly(key(0, "a"));
+    assertThat(held.keysDueForDeletion(1000)).containsExactly(key(0, "a"));
     held.markDeletionSubmitted(key(0, "a"));
     held.markCommitted(key(0, "a"));
     assertThat(held.size()).isZero();
@@ -46,38 +46,38 @@ class PoundPendingDeletionsTest {
 
   @Test
   void deletionBeyondTheCapacityIsCountedAndDropped() {
-    assertThat(held.add(key(0, "a"), 0L, 1)).isTrue();
-    assertThat(held.add(key(0, "b"), 0L, 1)).isTrue();
-    assertThat(held.add(key(0, "c"), 0L, 1)).isTrue();
-    assertThat(held.add(key(0, "d"), 0L, 1)).isFalse();
-    assertThat(held.add(key(0, "a"), 0L, 1)).isTrue();
-    assertThat(held.deletionsIgnoredWhileFullCount()).isEqualTo(1);
+    assertThat(held.addUnlessFull(key(0, "a"), 0L, 1)).isTrue();
+    assertThat(held.addUnlessFull(key(0, "b"), 0L, 1)).isTrue();
+    assertThat(held.addUnlessFull(key(0, "c"), 0L, 1)).isTrue();
+    assertThat(held.addUnlessFull(key(0, "d"), 0L, 1)).isFalse();
+    assertThat(held.addUnlessFull(key(0, "a"), 0L, 1)).isTrue();
+    assertThat(held.deletionsIgnoredAtCapacityCount()).isEqualTo(1);
     assertThat(held.size()).isEqualTo(3);
   }
 
   @Test
   void discardsOnlyUnsubmittedDeletionsOfTheGivenService() {
-    held.add(key(0, "a"), 0L, 1);
-    held.add(key(0, "told"), 1L, 1);
+    held.addUnlessFull(key(0, "a"), 0L, 1);
+    held.addUnlessFull(key(0, "told"), 1L, 1);
     held.markDeletionSubmitted(key(0, "told"));
-    held.add(key(1, "b"), 0L, 1);
+    held.addUnlessFull(key(1, "b"), 0L, 1);
     Mirror.ServiceId service = Mirror.ServiceId.of(key(0, "a"));
     assertThat(held.backendsOfDeletedSessions(service)).containsExactly(0L, 1L);
     held.discardUnsubmittedDeletions(service);
     assertThat(held.discardedDeletionCount()).isEqualTo(1);
     assertThat(held.unsubmittedDeletionCount(service)).isZero();
     assertThat(held.backendsOfDeletedSessions(service)).isEmpty();
-    assertThat(held.dueKeys(1)).containsExactly(key(1, "b"));
+    assertThat(held.keysDueForDeletion(1)).containsExactly(key(1, "b"));
     assertThat(held.contains(key(0, "told"))).isTrue();
   }
 
   @Test
   void cancelledDeletionNeverBecomesDue() {
-    held.add(key(0, "a"), 0L, 1);
+    held.addUnlessFull(key(0, "a"), 0L, 1);
     held.cancel(key(0, "a"));
     held.cancel(key(0, "never-deleted"));
-    assertThat(held.cancelledCount()).isEqualTo(1);
-    assertThat(held.dueKeys(1)).isEmpty();
+    assertThat(held.cancelledDeletionCount()).isEqualTo(1);
+    assertThat(held.keysDueForDeletion(1)).isEmpty();
     assertThat(held.unsubmittedDeletionCount(Mirror.ServiceId.of(key(0, "a")))).isZero();
   }
 }

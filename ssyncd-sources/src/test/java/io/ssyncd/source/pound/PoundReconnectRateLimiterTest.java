@@ -14,7 +14,7 @@ class PoundReconnectRateLimiterTest {
   }
 
   @Test
-  void reconnectBackoffDoublesUpToFiveMinutesAndResetsWhenIdle() {
+  void reconnectBackoffDoublesToFiveMinutesAndResetsAfterLongPause() {
     assertThat(IntStream.range(0, 1200).filter(this::tryAcquireAt).toArray())
         .containsExactly(0, 2, 6, 14, 30, 62, 126, 254, 510, 810, 1110);
     assertThat(IntStream.range(1800, 1805).filter(this::tryAcquireAt).toArray())

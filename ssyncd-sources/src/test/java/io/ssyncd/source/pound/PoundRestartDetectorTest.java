@@ -12,37 +12,37 @@ class PoundRestartDetectorTest {
 
   @Test
   void reportsRestartIfPoundProcessChangesAfterSessionsWereRestored() {
-    binding.rememberExpectedPoundProcess(FIRST, FIRST);
+    binding.setBaselineProcessForRestartDetection(FIRST, FIRST);
     assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isTrue();
     assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isFalse();
-    binding.rememberExpectedPoundProcess(SECOND, SECOND);
+    binding.setBaselineProcessForRestartDetection(SECOND, SECOND);
     assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isTrue();
   }
 
   @Test
   void reportsRestartIfPoundStartedAfterSessionsWereRestored() {
-    binding.rememberExpectedPoundProcess(SECOND, FIRST);
+    binding.setBaselineProcessForRestartDetection(SECOND, FIRST);
     assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isFalse();
   }
 
   @Test
-  void reportsNoRestartForSameProcessEvenIfNoSessionsWereRestored() {
-    binding.rememberExpectedPoundProcess(FIRST, null);
+  void reportsNoRestartIfSamePoundProcessStaysConnectedWithoutARestore() {
+    binding.setBaselineProcessForRestartDetection(FIRST, null);
     assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isTrue();
   }
 
   @Test
-  void reportsRestartIfPoundFirstConnectsAfterReplicationStarts() {
-    binding.rememberExpectedPoundProcess(null, null);
+  void treatsPoundAsRestartedIfItFirstConnectsAfterReplicationStarts() {
+    binding.setBaselineProcessForRestartDetection(null, null);
     assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isFalse();
   }
 
   @Test
   void reportsRestartOnlyOnceEvenIfSessionRestoreFails() {
-    binding.rememberExpectedPoundProcess(FIRST, FIRST);
+    binding.setBaselineProcessForRestartDetection(FIRST, FIRST);
     assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isFalse();
     // the write to the second process failed, and the node continues anyway
-    binding.rememberExpectedPoundProcess(SECOND, FIRST);
+    binding.setBaselineProcessForRestartDetection(SECOND, FIRST);
     assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isTrue();
   }
 }

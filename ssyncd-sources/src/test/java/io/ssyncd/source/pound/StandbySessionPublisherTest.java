@@ -10,7 +10,7 @@ import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.polled.RecentlyCreatedRecords;
 import io.ssyncd.table.TableView;
-import io.ssyncd.testkit.TableIntake;
+import io.ssyncd.testkit.InMemoryIntake;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -30,7 +30,7 @@ class StandbySessionPublisherTest {
 
         @Override
         public TableView replicatedState() {
-          return new TableIntake().table();
+          return new InMemoryIntake().table();
         }
 
         @Override
@@ -46,7 +46,7 @@ class StandbySessionPublisherTest {
 
   @ParameterizedTest
   @ValueSource(longs = {-3_600_000, 0, 3_600_000})
-  void publishesOnlySessionsUsedSinceBecomingStandbyDespiteClockSkew(long errorMs) {
+  void skipsSessionsLastUsedBeforeBecomingStandbyEvenWithClockSkew(long errorMs) {
     HostClock clock = new HostClock(() -> NOW_MS + errorMs, () -> 0);
     clock.setPeerClockOffsets(List.of(NOW_MS, NOW_MS));
     PoundLinkConfig config = PoundLinkConfig.of("f1").withClock(clock);

@@ -8,8 +8,8 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.source.polled.SourceHealth;
 import io.ssyncd.testkit.ClientNetwork;
+import io.ssyncd.testkit.InMemoryIntake;
 import io.ssyncd.testkit.NetworkNamespace;
-import io.ssyncd.testkit.TableIntake;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;
@@ -50,7 +50,7 @@ class ConntrackEventsTest {
   }
 
   @Test
-  void conntrackOutputInvokesTheCallbackAndStopTerminatesConntrack() throws Exception {
+  void reportsNewConnectionsAndTerminatesConntrackOnStop() throws Exception {
     start("echo \"$@\" > '" + dir + "/args'\necho $$ > '" + dir + "/pid'\necho x\nexec sleep 100");
     await().until(() -> hints.get() == 1);
     awaitPid();
@@ -170,15 +170,15 @@ class ConntrackEventsTest {
   @Test
   void newClientIsReportedBeforeTheNextScheduledPoll() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
-    TableIntake intake = new TableIntake();
+    InMemoryIntake intake = new InMemoryIntake();
     try (ClientNetwork network = ClientNetwork.of(2)) {
-      network.balancer().createRecentTable("T", false);
+      network.balancerNamespace().createRecentTable("T", false);
       RecentSource source =
           new RecentSource(
               new KernelTables(
                   RecentConfig.defaults()
-                      .withProcDir(network.balancer().recentTablesDirectory())
-                      .withConntrack(Conntrack.by(network.writeScriptToRunConntrackOnBalancer(dir)))
+                      .withProcDir(network.balancerNamespace().recentTablesDirectory())
+                      .withConntrack(Conntrack.by(network.writeConntrackWrapperScript(dir)))
                       .withInterval(Duration.ofMinutes(1))));
       try {
         source.start(intake);
@@ -218,7 +218,7 @@ class ConntrackEventsTest {
                       .withProcDir(balancer.recentTablesDirectory())
                       .withConntrack(Conntrack.by(tool))));
       try {
-        source.start(new TableIntake());
+        source.start(new InMemoryIntake());
         int[] client = {0};
         await()
             .atMost(Duration.ofMinutes(1))

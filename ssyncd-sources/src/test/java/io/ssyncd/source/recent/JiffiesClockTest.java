@@ -97,7 +97,7 @@ class JiffiesClockTest {
     JiffiesReader.Reading second =
         new JiffiesReader.Reading(9_000_000_000L + 311_000_000, 1000 + hz * 311L / 1000);
 
-    assertThat(TickLength.measureTickNanosBetween(first, second, JiffiesWidth.BITS_64))
+    assertThat(JiffyLengthEstimator.measureTickNanosBetween(first, second, JiffiesWidth.BITS_64))
         .isEqualTo(1_000_000_000L / hz);
   }
 
@@ -107,9 +107,9 @@ class JiffiesClockTest {
     long jiffies = (1L << 32) - 300L * hz + 5000L * hz + 25;
     JiffiesReader.Reading reading = new JiffiesReader.Reading(5_000_000_000_000L, jiffies);
 
-    assertThat(TickLength.estimateFromUptime(reading, JiffiesWidth.BITS_64))
+    assertThat(JiffyLengthEstimator.estimateFromUptime(reading, JiffiesWidth.BITS_64))
         .hasValue(1_000_000_000L / hz);
-    assertThat(TickLength.estimateFromUptime(reading, JiffiesWidth.BITS_32)).isEmpty();
+    assertThat(JiffyLengthEstimator.estimateFromUptime(reading, JiffiesWidth.BITS_32)).isEmpty();
   }
 
   @Test
@@ -118,7 +118,7 @@ class JiffiesClockTest {
     JiffiesReader.Reading second = new JiffiesReader.Reading(300_000_000, 1000);
 
     assertThatThrownBy(
-            () -> TickLength.measureTickNanosBetween(first, second, JiffiesWidth.BITS_64))
+            () -> JiffyLengthEstimator.measureTickNanosBetween(first, second, JiffiesWidth.BITS_64))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("0 Hz");
   }
@@ -137,7 +137,7 @@ class JiffiesClockTest {
 
   /** Regression test: on a host with busy CPUs, xt_recent entries appeared one second too old. */
   @Test
-  void slowTimerListReadDoesNotBackdateJiffiesSample(@TempDir Path dir) throws Exception {
+  void jiffiesSampleIsNotTimestampedTooEarlyIfReadIsSlow(@TempDir Path dir) throws Exception {
     Path fifo = dir.resolve("timer_list");
     assertThat(new ProcessBuilder("mkfifo", fifo.toString()).start().waitFor()).isZero();
     CompletableFuture<Long> counted =
@@ -168,7 +168,7 @@ class JiffiesClockTest {
    * timestamps 15 ms too recent.
    */
   @Test
-  void jiffiesSampleUsesTimeOfFirstReadFromProcTimerList() throws Exception {
+  void jiffiesSampleIsTimestampedBeforeRestOfTimerListIsRead() throws Exception {
     AtomicLong secondReadNanos = new AtomicLong();
     ByteBuffer text =
         ByteBuffer.wrap(

@@ -22,7 +22,7 @@ class MissingRowsTest extends RecentSourceFixture {
     files.set("T", ParsedRecentRows.formatRow(B, 64, then));
 
     await().until(() -> replicatedEntry(A) == null);
-    assertThat(intake.offeredMutations()).containsExactly(new Mutation.Delete(key(A)));
+    assertThat(intake.acceptedMutations()).containsExactly(new Mutation.Delete(key(A)));
     assertThat(replicatedEntry(B)).isNotNull();
   }
 
@@ -41,8 +41,10 @@ class MissingRowsTest extends RecentSourceFixture {
 
     await().until(() -> replicatedCount() == 0);
     awaitTwoPolls();
-    assertThat(intake.restoreRequestCount()).isZero();
-    assertThat(intake.offeredMutations()).hasSize(rows).allMatch(m -> m instanceof Mutation.Delete);
+    assertThat(intake.localRecordRestoreRequestCount()).isZero();
+    assertThat(intake.acceptedMutations())
+        .hasSize(rows)
+        .allMatch(m -> m instanceof Mutation.Delete);
     assertThat(source.status().warnings()).isEmpty();
   }
 
@@ -57,12 +59,12 @@ class MissingRowsTest extends RecentSourceFixture {
         ParsedRecentRows.formatRow(A, 0, then + 2),
         ParsedRecentRows.formatRow(B, 0, then + 1));
     await().until(() -> replicatedEntry(A) != null);
-    assertThat(intake.restoreRequestCount()).isZero();
+    assertThat(intake.localRecordRestoreRequestCount()).isZero();
   }
 
   /** The source is stopped and restarted within one term when the leader rewrites another table. */
   @Test
-  void deletionWhilePollingIsStoppedReplicatesOnlyInTheSameTerm() {
+  void replicatesDeletionDuringPollingPauseOnlyIfStillLeader() {
     startWith(ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));
     boolean[] leaderTerm = {true};
     KernelTable table = tables.table("T");
@@ -82,8 +84,9 @@ class MissingRowsTest extends RecentSourceFixture {
 
   @Test
   void staleKernelRowDoesNotRecreateEntryDeletedByTheCluster() {
-    intake.apply(new Mutation.Put(new RecentEntry(key(A), 0, System.currentTimeMillis())));
-    intake.apply(new Mutation.Delete(key(A)));
+    intake.applyAsIfCommittedByAnotherMember(
+        new Mutation.Put(new RecentEntry(key(A), 0, System.currentTimeMillis())));
+    intake.applyAsIfCommittedByAnotherMember(new Mutation.Delete(key(A)));
     files.set("T", ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));
     source.start(intake);
     await().until(() -> replicatedEntry(B) != null);
@@ -98,8 +101,8 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
-  void ignoresKernelRowThatClusterPurgedWhileDaemonWasDown() {
-    intake.recordBulkDeletionTime(key(A).scope(), System.currentTimeMillis());
+  void doesNotReplicateRowThatClusterPurgedWhileDaemonWasDown() {
+    intake.recordBulkDeletionTimeWithoutDeleting(key(A).scope(), System.currentTimeMillis());
     files.set(
         "T",
         ParsedRecentRows.formatRow(A, 0, then),
@@ -115,9 +118,9 @@ class MissingRowsTest extends RecentSourceFixture {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     files.recreate("T");
 
-    await().until(() -> intake.restoreRequestCount() == 1);
+    await().until(() -> intake.localRecordRestoreRequestCount() == 1);
     awaitTwoPolls();
-    assertThat(intake.offeredMutations()).isEmpty();
+    assertThat(intake.acceptedMutations()).isEmpty();
     assertThat(replicatedCount()).isEqualTo(2);
     assertThat(source.status().warnings()).extracting("code").contains("table-emptied");
   }
@@ -131,10 +134,10 @@ class MissingRowsTest extends RecentSourceFixture {
         ParsedRecentRows.formatRow(B, 64, then + 500),
         ParsedRecentRows.formatRow(C, 64, then + 501));
 
-    await().until(() -> intake.restoreRequestCount() == 1);
+    await().until(() -> intake.localRecordRestoreRequestCount() == 1);
     awaitTwoPolls();
     assertThat(replicatedCount()).isEqualTo(3);
-    assertThat(intake.offeredMutations()).allMatch(m -> m instanceof Mutation.Put);
+    assertThat(intake.acceptedMutations()).allMatch(m -> m instanceof Mutation.Put);
   }
 
   @Test
@@ -151,10 +154,10 @@ class MissingRowsTest extends RecentSourceFixture {
     }
     awaitTwoPolls();
 
-    assertThat(intake.offeredMutations())
+    assertThat(intake.acceptedMutations())
         .containsExactly(new Mutation.ClearScope(Scope.table("T")));
     assertThat(replicatedCount()).isZero();
-    assertThat(intake.restoreRequestCount()).isZero();
+    assertThat(intake.localRecordRestoreRequestCount()).isZero();
     assertThat(source.status().warnings()).isEmpty();
   }
 
@@ -162,12 +165,12 @@ class MissingRowsTest extends RecentSourceFixture {
   void recreatedTableThatStaysEmptyTriggersOnlyOneRestoreRequest() {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     files.recreate("T");
-    await().until(() -> intake.restoreRequestCount() == 1);
+    await().until(() -> intake.localRecordRestoreRequestCount() == 1);
 
     source.stop();
     source.start(intake);
     awaitTwoPolls();
-    assertThat(intake.restoreRequestCount()).isEqualTo(1);
+    assertThat(intake.localRecordRestoreRequestCount()).isEqualTo(1);
     assertThat(replicatedCount()).isEqualTo(2);
   }
 
@@ -180,7 +183,7 @@ class MissingRowsTest extends RecentSourceFixture {
       files.set("T", ParsedRecentRows.formatRow(A, 64, then + i));
       awaitTwoPolls();
     }
-    assertThat(intake.restoreRequestCount()).isEqualTo(1);
+    assertThat(intake.localRecordRestoreRequestCount()).isEqualTo(1);
     assertThat(replicatedCount()).isEqualTo(2);
   }
 
@@ -192,7 +195,8 @@ class MissingRowsTest extends RecentSourceFixture {
     await().until(() -> !source.status().connected());
     assertThat(source.status().warnings()).extracting("code").contains("xt-recent-missing");
     files.setModuleLoaded(true);
-    await().until(() -> source.status().connected() && intake.restoreRequestCount() == 1);
+    await()
+        .until(() -> source.status().connected() && intake.localRecordRestoreRequestCount() == 1);
     assertThat(replicatedCount()).isEqualTo(1);
   }
 }

@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.Scope;
-import io.ssyncd.testkit.TableIntake;
+import io.ssyncd.testkit.InMemoryIntake;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +27,7 @@ abstract class RecentSourceFixture {
 
   final FakeRecentTableFiles files = new FakeRecentTableFiles();
   final FakeJiffiesReader kernel = FakeJiffiesReader.sinceBoot(250);
-  final TableIntake intake = new TableIntake();
+  final InMemoryIntake intake = new InMemoryIntake();
   KernelTables tables;
   RecentSource source;
   long then;
@@ -71,7 +71,7 @@ abstract class RecentSourceFixture {
     source.start(intake);
     await().until(() -> replicatedCount() == rows.length);
     awaitTwoPolls();
-    intake.clearOfferedMutations();
+    intake.clearAcceptedMutations();
   }
 
   /** Waits until at least two more polls of table T have started and finished. */

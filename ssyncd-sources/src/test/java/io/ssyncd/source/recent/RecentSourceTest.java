@@ -42,21 +42,21 @@ class RecentSourceTest extends RecentSourceFixture {
     startWith(ParsedRecentRows.formatRow(A, 64, then));
     awaitTwoPolls();
 
-    assertThat(intake.offeredMutations()).isEmpty();
+    assertThat(intake.acceptedMutations()).isEmpty();
   }
 
   @Test
-  void detectsUpdateThatReplacesAllTimestampsOfARow() {
+  void detectsRowChangeWhenTimestampRingWrapsToSamePosition() {
     long[] ring = LongStream.range(then, then + 32).toArray();
     startWith(ParsedRecentRows.formatRingRow(A, 64, then + 31, 32, ring));
 
     long[] turned = LongStream.range(then + 32, then + 64).toArray();
     files.set("T", ParsedRecentRows.formatRingRow(A, 64, then + 63, 32, turned));
 
-    await().until(() -> !intake.offeredMutations().isEmpty());
+    await().until(() -> !intake.acceptedMutations().isEmpty());
     assertThat(replicatedEntry(A).lastSeenMs()).isBetween(0L, System.currentTimeMillis());
     assertThat(replicatedEntry(A).stamps()).isEqualTo(32);
-    assertThat(intake.offeredMutations()).hasSize(1).first().isInstanceOf(Mutation.Put.class);
+    assertThat(intake.acceptedMutations()).hasSize(1).first().isInstanceOf(Mutation.Put.class);
   }
 
   @Test
@@ -72,10 +72,10 @@ class RecentSourceTest extends RecentSourceFixture {
                     .extracting("code")
                     .contains("table-missing"));
     assertThat(replicatedCount()).isEqualTo(2);
-    assertThat(intake.restoreRequestCount()).isZero();
+    assertThat(intake.localRecordRestoreRequestCount()).isZero();
 
     files.set("T");
-    await().until(() -> intake.restoreRequestCount() == 1);
+    await().until(() -> intake.localRecordRestoreRequestCount() == 1);
     await()
         .untilAsserted(
             () ->
@@ -122,7 +122,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void stoppedSourceReportsNoWarnings() {
+  void clearsWarningsWhenPollingStops() {
     startWith(ParsedRecentRows.formatRow(A, 64, then));
     files.drop("T");
     await().until(() -> hasWarning("table-missing"));
@@ -142,7 +142,7 @@ class RecentSourceTest extends RecentSourceFixture {
     await().until(() -> source.status().malformed() > 3);
 
     assertThat(replicatedEntry(B)).isNotNull();
-    assertThat(intake.offeredMutations()).isEmpty();
+    assertThat(intake.acceptedMutations()).isEmpty();
   }
 
   /** Regression test: a malformed row was logged on every poll, twenty times per second. */
@@ -161,16 +161,19 @@ class RecentSourceTest extends RecentSourceFixture {
   @Test
   void firstScanReplicatesOnlyKernelRowsNewerThanReplicatedEntries() {
     long now = System.currentTimeMillis();
-    intake.apply(new Mutation.Put(new RecentEntry(key(A), 64, now - 1000)));
-    intake.apply(new Mutation.Put(new RecentEntry(key(B), 64, now - 300_000)));
-    intake.apply(new Mutation.Put(new RecentEntry(key(C), 64, now - 300_000)));
+    intake.applyAsIfCommittedByAnotherMember(
+        new Mutation.Put(new RecentEntry(key(A), 64, now - 1000)));
+    intake.applyAsIfCommittedByAnotherMember(
+        new Mutation.Put(new RecentEntry(key(B), 64, now - 300_000)));
+    intake.applyAsIfCommittedByAnotherMember(
+        new Mutation.Put(new RecentEntry(key(C), 64, now - 300_000)));
     files.set(
         "T", ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     source.start(intake);
 
-    await().until(() -> !intake.offeredMutations().isEmpty());
+    await().until(() -> !intake.acceptedMutations().isEmpty());
     awaitTwoPolls();
-    assertThat(intake.offeredMutations()).hasSize(1);
+    assertThat(intake.acceptedMutations()).hasSize(1);
     assertThat(replicatedEntry(A).lastSeenMs()).isEqualTo(now - 1000);
     assertThat(now - replicatedEntry(B).lastSeenMs()).isBetween(59_000L, 61_000L);
     assertThat(replicatedEntry(C)).as("missing in the kernel, kept in the cluster").isNotNull();
@@ -180,18 +183,18 @@ class RecentSourceTest extends RecentSourceFixture {
   void ignoresKernelRowsThatTheDaemonItselfWrote() {
     long now = System.currentTimeMillis();
     RecentEntry entry = new RecentEntry(key(A), 64, now - 5000, now - 4000);
-    intake.apply(new Mutation.Put(entry));
+    intake.applyAsIfCommittedByAnotherMember(new Mutation.Put(entry));
     long written = kernel.jiffies();
     tables.table("T").written(RecentRow.of(A, 0, written), entry);
     files.set("T", ParsedRecentRows.formatRow(A, 0, written));
     source.start(intake);
 
     awaitTwoPolls();
-    assertThat(intake.offeredMutations()).isEmpty();
+    assertThat(intake.acceptedMutations()).isEmpty();
 
     long later = kernel.jiffies() + 1;
     files.set("T", ParsedRecentRows.formatRow(A, 64, written, later));
-    await().until(() -> !intake.offeredMutations().isEmpty());
+    await().until(() -> !intake.acceptedMutations().isEmpty());
     assertThat(replicatedEntry(A).stamps())
         .as("the hits before the write, and the new one")
         .isEqualTo(3);
@@ -204,12 +207,12 @@ class RecentSourceTest extends RecentSourceFixture {
   void ignoresRowsThatDaemonItselfWroteBeforeRestarting() {
     long now = System.currentTimeMillis();
     RecentEntry entry = new RecentEntry(key(A), 64, now - 5000);
-    intake.apply(new Mutation.Put(entry));
+    intake.applyAsIfCommittedByAnotherMember(new Mutation.Put(entry));
     files.set("T", ParsedRecentRows.formatRow(A, 0, kernel.jiffies()));
     source.start(intake);
 
     awaitTwoPolls();
-    assertThat(intake.offeredMutations()).isEmpty();
+    assertThat(intake.acceptedMutations()).isEmpty();
     assertThat(replicatedEntry(A)).isEqualTo(entry);
   }
 
@@ -241,7 +244,7 @@ class RecentSourceTest extends RecentSourceFixture {
     files.set("T", ParsedRecentRows.formatRow(A, 64, then, then + 1));
     source.resync();
 
-    assertThat(intake.offeredMutations()).isEmpty();
+    assertThat(intake.acceptedMutations()).isEmpty();
   }
 
   @Test
@@ -292,9 +295,9 @@ class RecentSourceTest extends RecentSourceFixture {
     startWith(old);
     files.set("T", fresh);
 
-    await().until(() -> intake.offeredMutations().size() == 200);
+    await().until(() -> intake.acceptedMutations().size() == 200);
     assertThat(replicatedCount()).isEqualTo(100);
-    assertThat(intake.restoreRequestCount()).isZero();
+    assertThat(intake.localRecordRestoreRequestCount()).isZero();
   }
 
   /**

@@ -54,7 +54,7 @@ final class Balancer implements AutoCloseable {
     this.keepalived =
         new KeepalivedProcess(namespace, directory.resolve("keepalived"))
             .configure(
-                KeepalivedConfig.installScriptsAndBuildConfig(
+                KeepalivedConfig.installScriptsAndBuildKeepalivedConf(
                     setup.distribution(),
                     setup.promotionGateMode(),
                     number,
@@ -63,7 +63,7 @@ final class Balancer implements AutoCloseable {
     Path pounds = Files.createDirectories(directory.resolve("pound"));
     this.pound =
         setup.useRealPound()
-            ? new RealProxy(namespace, pounds, MishapFarms.poundFarm())
+            ? new RealPoundProxy(namespace, pounds, MishapFarms.poundFarm())
             : new SimulatedProxy(namespace, pounds, MishapFarms.poundFarm(), setup.writeCost());
     this.runDirectory = new TmpfsDisk(directory.resolve("run"), RUN_BYTES);
     this.dataDisk = new TmpfsDisk(directory.resolve("disk"), DATA_BYTES);
@@ -188,7 +188,7 @@ final class Balancer implements AutoCloseable {
    * Simulates a power failure of the balancer. Only the data disk and the configuration files
    * survive.
    */
-  void powerOff() throws IOException, InterruptedException {
+  void simulatePowerLoss() throws IOException, InterruptedException {
     setLinkUp(false);
     killProcesses();
     runShell(
@@ -199,7 +199,7 @@ final class Balancer implements AutoCloseable {
         iptables-legacy -w -F
         """
             .formatted(MishapFarms.VIP));
-    runDirectory.erase();
+    runDirectory.deleteAllFiles();
   }
 
   /**

@@ -33,7 +33,7 @@ final class BalancerDaemon {
     this.name = name;
     this.directory = directory;
     this.alias = new ProcessAlias(directory);
-    configure("");
+    writeConfigFile("");
   }
 
   /**
@@ -42,7 +42,7 @@ final class BalancerDaemon {
    *
    * @param configOverrides additional settings for the {@code ssyncd} section
    */
-  void configure(String configOverrides) throws IOException {
+  void writeConfigFile(String configOverrides) throws IOException {
     Files.writeString(
         config(),
         """
@@ -94,7 +94,7 @@ final class BalancerDaemon {
 
   /** Returns the process name by which keepalived tracks this daemon. */
   String processName() {
-    return alias.name();
+    return alias.uniqueProcessName();
   }
 
   /** Returns the daemon's process, or empty if the daemon is not running. */
@@ -115,7 +115,7 @@ final class BalancerDaemon {
               config(),
               Map.of(),
               directory.resolve("ssyncd.log"));
-      process().ifPresent(alias::startAliasProcessForDaemon);
+      process().ifPresent(alias::startStandInProcessForKeepalived);
     }
   }
 
@@ -156,7 +156,7 @@ final class BalancerDaemon {
    *     if there is none
    * @return the reason why the command failed; empty if it exited with 0
    */
-  Optional<String> runCommand(String commandName, String argument) {
+  Optional<String> runControlCommandAndReturnError(String commandName, String argument) {
     ObjectNode request = ControlCall.newRequest(commandName);
     if (!argument.isEmpty()) {
       request.put("to", argument);

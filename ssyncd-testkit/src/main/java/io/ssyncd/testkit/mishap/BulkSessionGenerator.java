@@ -54,7 +54,7 @@ final class BulkSessionGenerator {
     try {
       return clientHost.callInNamespace(
           () -> {
-            Callable<Void> sender = load::sendRequests;
+            Callable<Void> sender = load::sendRequestsUntilCountOrTimeLimit;
             for (Future<Void> each : threads.invokeAll(Collections.nCopies(CONNECTIONS, sender))) {
               each.get();
             }
@@ -65,7 +65,7 @@ final class BulkSessionGenerator {
     }
   }
 
-  private @Nullable Void sendRequests() throws InterruptedException {
+  private @Nullable Void sendRequestsUntilCountOrTimeLimit() throws InterruptedException {
     while (isWithinRequestAndTimeLimits()) {
       try (Socket socket = new Socket()) {
         socket.setSoTimeout(TIMEOUT_MILLIS);

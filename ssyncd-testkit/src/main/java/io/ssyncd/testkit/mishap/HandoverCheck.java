@@ -54,13 +54,13 @@ final class HandoverCheck {
     List<Balancer> roles = testbed.leaderThenStandbys();
     Balancer leader = roles.get(0);
     MishapClientTraffic traffic = testbed.traffic();
-    traffic.startNewClients(NEW_CLIENTS_PER_SECOND);
+    traffic.startCreatingTemporaryClients(NEW_CLIENTS_PER_SECOND);
     Thread.sleep(MARGIN.toMillis());
     traffic.interruptionTracker().reset();
     handover.startHandover(leader, roles.get(1 + random.nextInt(2))).ifPresent(round::fail);
     if (!Wait.until(
         TAKEOVER_LIMIT,
-        () -> testbed.fetchAllStatuses().stream().anyMatch(Status::isActiveLeaderWithVip))) {
+        () -> testbed.fetchAllStatuses().stream().anyMatch(Status::isIngestingLeaderWithVip))) {
       round.fail("No leader held the VIP within " + Wait.formatSeconds(TAKEOVER_LIMIT) + ".");
     }
     round.recordStatuses("after the handover", testbed.fetchAllStatuses());
@@ -71,11 +71,11 @@ final class HandoverCheck {
     // that never responds.
     boolean unused = Wait.until(TAKEOVER_LIMIT, () -> Status.fetchFrom(leader).error() == null);
     Optional<Duration> recovery =
-        new RecoveryOperator(testbed).awaitRecovery(MishapCheck.RECOVERY_LIMIT, round);
+        new SimulatedOperator(testbed).awaitRecovery(MishapCheck.RECOVERY_LIMIT, round);
     TimeUnit.NANOSECONDS.sleep(MARGIN.minus(Wait.elapsedSince(servingAt)).toNanos());
-    traffic.stopNewClients();
+    traffic.stopCreatingTemporaryClients();
     traffic
-        .sendRequestFromEachClient()
+        .probeClientsAndReturnFirstError()
         .ifPresent(failure -> round.fail("Clients were not served (" + failure + ")."));
 
     Duration interruption = traffic.interruptionTracker().longestInterruption();
@@ -115,19 +115,19 @@ final class HandoverCheck {
                     move ->
                         testbed
                             .vipMonitor()
-                            .hasVipMovedNearTime(
+                            .hasVipMovedWithinMarginOf(
                                 move.previousBackendAssignedNanos(), NEAR_VIP_MOVE)));
     List<MishapClientTraffic.BackendChange> excused = near.getOrDefault(true, List.of());
     List<MishapClientTraffic.BackendChange> others = near.getOrDefault(false, List.of());
     establishedMoved += established.size();
-    newClients += traffic.countServedNewClients();
+    newClients += traffic.countServedTemporaryClients();
     newMovedNearVipMove += excused.size();
     newMovedOtherwise += others.size();
     round.addNote(
         "moved: %s established; of %d new clients %s near a VIP move and %s others"
             .formatted(
                 MishapClientTraffic.formatBackendChangeCounts(established),
-                traffic.countServedNewClients(),
+                traffic.countServedTemporaryClients(),
                 MishapClientTraffic.formatBackendChangeCounts(excused),
                 MishapClientTraffic.formatBackendChangeCounts(others)));
     if (!established.isEmpty()) {

@@ -26,11 +26,11 @@ enum HandoverMethod {
   Optional<String> startHandover(Balancer leader, Balancer standby)
       throws IOException, InterruptedException {
     return switch (this) {
-      case SWITCH -> standby.daemon().runCommand("switch", "master");
-      case DRAIN -> leader.daemon().runCommand("drain", "");
-      case MAINTENANCE -> leader.daemon().runCommand("maintenance", "on");
+      case SWITCH -> standby.daemon().runControlCommandAndReturnError("switch", "master");
+      case DRAIN -> leader.daemon().runControlCommandAndReturnError("drain", "");
+      case MAINTENANCE -> leader.daemon().runControlCommandAndReturnError("maintenance", "on");
       case CRASH -> {
-        leader.powerOff();
+        leader.simulatePowerLoss();
         yield Optional.empty();
       }
       case FLAP -> {
@@ -49,7 +49,8 @@ enum HandoverMethod {
       case DRAIN -> leader.daemon().restart();
       case CRASH -> leader.boot();
       case MAINTENANCE -> {
-        Optional<String> failure = leader.daemon().runCommand("maintenance", "off");
+        Optional<String> failure =
+            leader.daemon().runControlCommandAndReturnError("maintenance", "off");
         if (failure.isPresent()) {
           throw new IOException(failure.get());
         }

@@ -30,7 +30,7 @@ final class HttpResponder implements Closeable {
      * @param cookie the value of the request's only cookie, or null
      * @param local the address that the client connected to
      */
-    Optional<String> respond(String path, @Nullable String cookie, InetAddress local);
+    Optional<String> responseBodyFor(String path, @Nullable String cookie, InetAddress local);
   }
 
   private final ServerSocket server;
@@ -70,7 +70,8 @@ final class HttpResponder implements Closeable {
             HttpMessages.findHeaderValue(head, "Cookie")
                 .map(pair -> pair.substring(pair.indexOf('=') + 1))
                 .orElse(null);
-        Optional<String> body = handler.respond(request[1], cookie, connection.getLocalAddress());
+        Optional<String> body =
+            handler.responseBodyFor(request[1], cookie, connection.getLocalAddress());
         connection.getOutputStream().write(HttpMessages.buildResponse(request[2], body));
       }
     } catch (IOException clientGone) {

@@ -1,7 +1,7 @@
 package io.ssyncd.testkit.mishap;
 
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.KeepalivedExample;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,8 +30,8 @@ final class KeepalivedConfig {
    *     subdirectory {@code keepalived} replaces /etc/keepalived
    * @param daemonProcessName the process name that keepalived tracks instead of {@code ssyncd}
    */
-  static String installScriptsAndBuildConfig(
-      Distribution distribution,
+  static String installScriptsAndBuildKeepalivedConf(
+      UnpackedDistribution distribution,
       PromotionGateMode gate,
       int balancerNumber,
       Path balancerDirectory,

@@ -43,7 +43,7 @@ record Mishap(String name, boolean lastsUntilUndone, FaultAction apply, FaultAct
 
     /** Sends a command to the daemon's control socket. A failure is only noted in the report. */
     void runControlCommand(String commandName, String argument) {
-      daemon().runCommand(commandName, argument).ifPresent(reportNoteConsumer);
+      daemon().runControlCommandAndReturnError(commandName, argument).ifPresent(reportNoteConsumer);
     }
   }
 

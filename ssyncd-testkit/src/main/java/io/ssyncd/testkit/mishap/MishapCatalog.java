@@ -30,7 +30,7 @@ final class MishapCatalog {
               createKeepalivedFaults(),
               createNetworkFaults(),
               createHostFaults(),
-              createOperatorCommandAndLoadFaults())
+              createSessionBurstAndOperatorFaults())
           .flatMap(List::stream)
           .toList();
 
@@ -105,9 +105,10 @@ final class MishapCatalog {
             target -> target.balancer().setIpForwarding(true)));
   }
 
-  private static void flushNftObjectIfFarmTableExists(Mishap.Target target, String nftObject)
-      throws IOException, InterruptedException {
-    target.runShell("if nft list tables | grep -q shop; then nft flush " + nftObject + "; fi");
+  private static void flushNftObjectIfFarmTableExists(
+      Mishap.Target target, String nftObjectTypeAndName) throws IOException, InterruptedException {
+    target.runShell(
+        "if nft list tables | grep -q shop; then nft flush " + nftObjectTypeAndName + "; fi");
   }
 
   private static List<Mishap> createPoundFaults() {
@@ -207,7 +208,7 @@ final class MishapCatalog {
             "daemon-restarted-empty",
             target -> {
               target.daemon().stop();
-              target.balancer().dataDisk().erase();
+              target.balancer().dataDisk().deleteAllFiles();
               target.daemon().start();
             }),
         createReplicationDisabledFault(FarmKind.NFT),
@@ -223,7 +224,7 @@ final class MishapCatalog {
 
   private static void restartDaemon(Mishap.Target target, String configOverrides)
       throws IOException {
-    target.daemon().configure(configOverrides);
+    target.daemon().writeConfigFile(configOverrides);
     target.daemon().restart();
   }
 
@@ -301,17 +302,17 @@ final class MishapCatalog {
             target -> target.balancer().dataDisk().restoreFreeSpace()),
         persistentFault(
             "power-off",
-            target -> target.balancer().powerOff(),
+            target -> target.balancer().simulatePowerLoss(),
             target -> target.balancer().boot()),
         selfHealingFault(
             "reboot",
             target -> {
-              target.balancer().powerOff();
+              target.balancer().simulatePowerLoss();
               target.balancer().boot();
             }));
   }
 
-  private static List<Mishap> createOperatorCommandAndLoadFaults() {
+  private static List<Mishap> createSessionBurstAndOperatorFaults() {
     return List.of(
         selfHealingFault(
             "session-burst",
@@ -338,7 +339,8 @@ final class MishapCatalog {
       throws IOException, InterruptedException {
     target.daemon().start();
     if (!Wait.until(
-        Duration.ofSeconds(60), () -> target.daemon().runCommand("maintenance", "off").isEmpty())) {
+        Duration.ofSeconds(60),
+        () -> target.daemon().runControlCommandAndReturnError("maintenance", "off").isEmpty())) {
       target.runControlCommand("maintenance", "off");
     }
   }

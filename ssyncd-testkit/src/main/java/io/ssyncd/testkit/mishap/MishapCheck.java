@@ -53,16 +53,16 @@ final class MishapCheck {
     List<Balancer> roles = testbed.leaderThenStandbys();
     round.addNote("leader " + roles.get(0));
     MishapClientTraffic traffic = testbed.traffic();
-    traffic.startNewClients(NEW_CLIENTS_PER_SECOND);
+    traffic.startCreatingTemporaryClients(NEW_CLIENTS_PER_SECOND);
     for (Scenario.Step step : scenario.steps()) {
       step.mishap().apply().run(resolveFaultTarget(step, testbed, roles, round));
     }
     Thread.sleep(DETECTION_TIME.toMillis());
     if (ciMode) {
-      awaitUnhealthyStatusOrRecovery(scenario, testbed);
+      awaitAllMembersUnhealthyOrRecovery(scenario, testbed);
     }
-    Optional<Balancer> killed = testFailoverIfAnyMemberReportsHealthy(testbed, round);
-    traffic.stopNewClients();
+    Optional<Balancer> killed = forceFailoverIfAnyMemberReportsHealthy(testbed, round);
+    traffic.stopCreatingTemporaryClients();
 
     if (killed.isPresent()) {
       killed.get().boot();
@@ -88,9 +88,9 @@ final class MishapCheck {
    * cluster has recovered from transient faults.
    *
    * <p>A timeout does not fail the test. After a timeout, some member still claims to be healthy,
-   * and {@link #testFailoverIfAnyMemberReportsHealthy} tests that claim by forcing a failover.
+   * and {@link #forceFailoverIfAnyMemberReportsHealthy} tests that claim by forcing a failover.
    */
-  private static void awaitUnhealthyStatusOrRecovery(Scenario scenario, MishapTestbed testbed)
+  private static void awaitAllMembersUnhealthyOrRecovery(Scenario scenario, MishapTestbed testbed)
       throws IOException, InterruptedException {
     Wait.Condition anyHealthy =
         () -> testbed.fetchAllStatuses().stream().anyMatch(Status::isHealthy);
@@ -98,7 +98,7 @@ final class MishapCheck {
         () ->
             !scenario.hasPersistentFault()
                 && anyHealthy.holds()
-                && testbed.traffic().sendRequestFromEachClient().isEmpty();
+                && testbed.traffic().probeClientsAndReturnFirstError().isEmpty();
     // If all faults are transient, first wait for the cluster to recover. On a slow host, the
     // cluster would otherwise still be unhealthy, and the failover check that follows would be
     // skipped.
@@ -122,13 +122,13 @@ final class MishapCheck {
    *
    * @return the balancer that was powered off, if any
    */
-  private Optional<Balancer> testFailoverIfAnyMemberReportsHealthy(
+  private Optional<Balancer> forceFailoverIfAnyMemberReportsHealthy(
       MishapTestbed testbed, Round round) throws IOException, InterruptedException {
     List<CompletableFuture<Status>> responses = testbed.requestStatuses();
-    Optional<Status> healthy = firstHealthy(responses);
+    Optional<Status> healthy = awaitFirstHealthyStatus(responses);
     Optional<Balancer> killed = Optional.empty();
     if (healthy.isPresent()) {
-      Optional<String> failure = testbed.traffic().sendRequestFromEachClient();
+      Optional<String> failure = testbed.traffic().probeClientsAndReturnFirstError();
       if (failure.isPresent()) {
         round.fail(
             "%s exited 0, but clients were not served (%s)."
@@ -152,7 +152,8 @@ final class MishapCheck {
    * Returns the first healthy status as soon as it arrives, so that a hung member does not delay
    * the check. Returns empty if no member is healthy.
    */
-  private static Optional<Status> firstHealthy(List<CompletableFuture<Status>> responses) {
+  private static Optional<Status> awaitFirstHealthyStatus(
+      List<CompletableFuture<Status>> responses) {
     CompletableFuture<Optional<Status>> first = new CompletableFuture<>();
     CompletableFuture<?>[] seen =
         responses.stream()
@@ -172,7 +173,7 @@ final class MishapCheck {
     MishapClientTraffic traffic = testbed.traffic();
     traffic.interruptionTracker().reset();
     long killedAt = System.nanoTime();
-    leader.powerOff();
+    leader.simulatePowerLoss();
     // Keep measuring the service interruption until a new leader holds the VIP and serves all
     // clients. The first VIP move is not enough, because the VIP can move more than once during a
     // failover.
@@ -180,9 +181,10 @@ final class MishapCheck {
         Wait.until(
             ciMode ? CONDITION_LIMIT : FAILOVER_LIMIT,
             () ->
-                testbed.fetchAllStatuses().stream().anyMatch(Status::isActiveLeaderWithVip)
-                    && traffic.sendRequestFromEachClient().isEmpty());
-    Optional<String> failure = tookOver ? Optional.empty() : traffic.sendRequestFromEachClient();
+                testbed.fetchAllStatuses().stream().anyMatch(Status::isIngestingLeaderWithVip)
+                    && traffic.probeClientsAndReturnFirstError().isEmpty());
+    Optional<String> failure =
+        tookOver ? Optional.empty() : traffic.probeClientsAndReturnFirstError();
     Duration interruption = traffic.interruptionTracker().longestInterruption();
     long establishedBy = ciMode ? round.startNanos() : killedAt - ESTABLISHED_AFTER.toNanos();
     List<MishapClientTraffic.BackendChange> moved =
@@ -218,7 +220,7 @@ final class MishapCheck {
   private void checkRecovery(MishapTestbed testbed, Round round)
       throws IOException, InterruptedException {
     Optional<Duration> time =
-        new RecoveryOperator(testbed)
+        new SimulatedOperator(testbed)
             .awaitRecovery(ciMode ? CONDITION_LIMIT : RECOVERY_LIMIT, round);
     longestRecovery = Collections.max(List.of(longestRecovery, time.orElse(Duration.ZERO)));
   }

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * Simulates clients that reach the Pound, nftables and xt_recent farms through the VIP, with one
  * connection for each request. "Regular" clients are long-lived and send requests continuously.
  * "New" clients send one request when they are created, and further requests only in {@link
- * #sendRequestFromEachClient}. Times are readings of {@link System#nanoTime}.
+ * #probeClientsAndReturnFirstError}. Times are readings of {@link System#nanoTime}.
  *
  * <p>A thread inherits the network namespace of its creator, so only threads inside the clients'
  * namespace may submit work to the thread pool.
@@ -72,7 +72,7 @@ final class MishapClientTraffic implements AutoCloseable {
       long previousBackendAssignedNanos,
       long backendChangedNanos) {}
 
-  private static final class Client {
+  private static final class SimulatedClient {
     final FarmKind kind;
     final String address;
     final boolean regular;
@@ -86,7 +86,7 @@ final class MishapClientTraffic implements AutoCloseable {
     volatile @Nullable String backend;
     long assignedAt;
 
-    Client(FarmKind kind, String address, boolean regular) {
+    SimulatedClient(FarmKind kind, String address, boolean regular) {
       this.kind = kind;
       this.address = address;
       this.regular = regular;
@@ -97,8 +97,8 @@ final class MishapClientTraffic implements AutoCloseable {
   private final ExecutorService requests = Executors.newCachedThreadPool();
   private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
   private final AtomicInteger addresses = new AtomicInteger();
-  private final List<Client> regularClients = new ArrayList<>();
-  private final Queue<Client> newClients = new ConcurrentLinkedQueue<>();
+  private final List<SimulatedClient> regularClients = new ArrayList<>();
+  private final Queue<SimulatedClient> newClients = new ConcurrentLinkedQueue<>();
   private final Queue<BackendChange> moves = new ConcurrentLinkedQueue<>();
   private final List<ScheduledFuture<?>> arrivals = new ArrayList<>();
   private final ServiceInterruptionTracker interruptions = new ServiceInterruptionTracker();
@@ -107,7 +107,7 @@ final class MishapClientTraffic implements AutoCloseable {
     this.host = host;
     for (FarmKind kind : FarmKind.values()) {
       for (int i = 0; i < REGULAR_CLIENTS_PER_KIND; i++) {
-        regularClients.add(new Client(kind, allocateClientAddress(), true));
+        regularClients.add(new SimulatedClient(kind, allocateClientAddress(), true));
       }
     }
   }
@@ -119,8 +119,9 @@ final class MishapClientTraffic implements AutoCloseable {
   /** Starts the continuous requests of the long-lived clients. */
   void start() throws IOException, InterruptedException {
     for (FarmKind kind : FarmKind.values()) {
-      List<Client> clients = regularClients.stream().filter(each -> each.kind == kind).toList();
-      Deque<Client> turns = new ArrayDeque<>();
+      List<SimulatedClient> clients =
+          regularClients.stream().filter(each -> each.kind == kind).toList();
+      Deque<SimulatedClient> turns = new ArrayDeque<>();
       ScheduledFuture<?> unused =
           schedulePeriodicallyInClientNamespace(
               PROBE_MILLIS,
@@ -128,9 +129,9 @@ final class MishapClientTraffic implements AutoCloseable {
                 if (turns.isEmpty()) {
                   turns.addAll(shuffled(clients));
                 }
-                Client client = turns.remove();
+                SimulatedClient client = turns.remove();
                 if (!client.lock.isLocked()) {
-                  requestInBackground(client);
+                  sendRequestInBackground(client);
                 }
               });
     }
@@ -140,8 +141,8 @@ final class MishapClientTraffic implements AutoCloseable {
    * Returns the clients in random order. In a fixed order, round-robin balancing could assign every
    * lost session its old backend and hide the loss.
    */
-  private static List<Client> shuffled(List<Client> clients) {
-    List<Client> copy = new ArrayList<>(clients);
+  private static List<SimulatedClient> shuffled(List<SimulatedClient> clients) {
+    List<SimulatedClient> copy = new ArrayList<>(clients);
     Collections.shuffle(copy);
     return copy;
   }
@@ -156,7 +157,8 @@ final class MishapClientTraffic implements AutoCloseable {
    * Starts creating new clients at this rate for each farm. The xt_recent farm gets fewer clients,
    * because its tables hold only 100 entries.
    */
-  void startNewClients(int clientsPerSecond) throws IOException, InterruptedException {
+  void startCreatingTemporaryClients(int clientsPerSecond)
+      throws IOException, InterruptedException {
     for (FarmKind kind : FarmKind.values()) {
       boolean limited = kind == FarmKind.RECENT;
       int rate =
@@ -167,33 +169,34 @@ final class MishapClientTraffic implements AutoCloseable {
               1000 / rate,
               () -> {
                 if (!limited || count.incrementAndGet() <= MAX_NEW_RECENT_CLIENTS) {
-                  Client client = new Client(kind, allocateClientAddress(), false);
+                  SimulatedClient client =
+                      new SimulatedClient(kind, allocateClientAddress(), false);
                   newClients.add(client);
-                  requestInBackground(client);
+                  sendRequestInBackground(client);
                 }
               }));
     }
   }
 
-  void stopNewClients() {
+  void stopCreatingTemporaryClients() {
     arrivals.forEach(arrival -> arrival.cancel(false));
     arrivals.clear();
   }
 
   /**
-   * Returns how many of the clients created by {@link #startNewClients} have received a response
-   * from a backend.
+   * Returns how many of the clients created by {@link #startCreatingTemporaryClients} have received
+   * a response from a backend.
    */
-  long countServedNewClients() {
+  long countServedTemporaryClients() {
     return newClients.stream().filter(client -> client.backend != null).count();
   }
 
   /**
-   * Discards the clients created by {@link #startNewClients} and all recorded backend changes.
-   * Returns the addresses of the discarded clients.
+   * Discards the clients created by {@link #startCreatingTemporaryClients} and all recorded backend
+   * changes. Returns the addresses of the discarded clients.
    */
-  Set<String> discardNewClientsAndReturnAddresses() {
-    stopNewClients();
+  Set<String> discardTemporaryClientsAndReturnAddresses() {
+    stopCreatingTemporaryClients();
     Set<String> dismissed =
         newClients.stream().map(each -> each.address).collect(Collectors.toSet());
     newClients.clear();
@@ -207,11 +210,11 @@ final class MishapClientTraffic implements AutoCloseable {
    *
    * @return the first failure message; empty if all clients were served
    */
-  Optional<String> sendRequestFromEachClient() throws IOException, InterruptedException {
-    List<Client> clients = new ArrayList<>(regularClients);
+  Optional<String> probeClientsAndReturnFirstError() throws IOException, InterruptedException {
+    List<SimulatedClient> clients = new ArrayList<>(regularClients);
     newClients.stream().filter(client -> client.backend != null).forEach(clients::add);
-    Queue<Client> pending = new ConcurrentLinkedQueue<>(shuffled(clients));
-    Callable<Optional<String>> worker = () -> sendRequestsForQueuedClients(pending);
+    Queue<SimulatedClient> pending = new ConcurrentLinkedQueue<>(shuffled(clients));
+    Callable<Optional<String>> worker = () -> probeQueuedClientsAndReturnFirstError(pending);
     return host.callInNamespace(
         () -> {
           for (Future<Optional<String>> result :
@@ -224,8 +227,8 @@ final class MishapClientTraffic implements AutoCloseable {
         });
   }
 
-  private Optional<String> sendRequestsForQueuedClients(Queue<Client> pending) {
-    for (Client client = pending.poll(); client != null; client = pending.poll()) {
+  private Optional<String> probeQueuedClientsAndReturnFirstError(Queue<SimulatedClient> pending) {
+    for (SimulatedClient client = pending.poll(); client != null; client = pending.poll()) {
       Optional<String> failure =
           sendRequest(client).isPresent() ? sendRequest(client) : Optional.empty();
       if (failure.isPresent()) {
@@ -241,14 +244,14 @@ final class MishapClientTraffic implements AutoCloseable {
    * ServiceInterruptionTracker} already detects an outage from the time between successful
    * responses.
    */
-  private void requestInBackground(Client client) {
+  private void sendRequestInBackground(SimulatedClient client) {
     requests.execute(() -> sendRequest(client));
   }
 
   /**
    * Sends one request for the client. Returns the error message, or empty if the client was served.
    */
-  private Optional<String> sendRequest(Client client) {
+  private Optional<String> sendRequest(SimulatedClient client) {
     client.lock.lock();
     try (Socket socket = new Socket()) {
       socket.setSoTimeout(READ_TIMEOUT_MILLIS);
@@ -267,7 +270,7 @@ final class MishapClientTraffic implements AutoCloseable {
     }
   }
 
-  private void recordResponse(Client client, String backend) {
+  private void recordResponse(SimulatedClient client, String backend) {
     long now = System.nanoTime();
     interruptions.recordClientServed(client.kind);
     if (!backend.equals(client.backend)) {
@@ -287,7 +290,7 @@ final class MishapClientTraffic implements AutoCloseable {
   /**
    * Returns the recorded cases in which a client was sent to a different backend. For each client,
    * only the first case that matches the filter is returned. {@link
-   * #discardNewClientsAndReturnAddresses} clears the recorded cases.
+   * #discardTemporaryClientsAndReturnAddresses} clears the recorded cases.
    */
   List<BackendChange> findBackendChanges(Predicate<BackendChange> filter) {
     Set<String> seen = new HashSet<>();

@@ -1,10 +1,10 @@
 package io.ssyncd.testkit.mishap;
 
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.PoundProcess;
 import io.ssyncd.testkit.RealPound;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,7 +31,7 @@ public final class MishapDrill {
    * false alarm check.
    */
   private interface TestRoundPlan {
-    void run(MishapRoundRunner rounds) throws IOException, InterruptedException;
+    void runRounds(MishapRoundRunner rounds) throws IOException, InterruptedException;
   }
 
   private MishapDrill() {}
@@ -71,7 +71,9 @@ public final class MishapDrill {
     Path home = options.distribution();
     MishapTestbed.TestbedSettings setup =
         new MishapTestbed.TestbedSettings(
-            home == null ? Distribution.currentBuild() : Distribution.fromDirectory(home),
+            home == null
+                ? UnpackedDistribution.currentBuild()
+                : UnpackedDistribution.fromDirectory(home),
             options.promotionGateMode(),
             realPound,
             options.writeCost(),
@@ -88,7 +90,7 @@ public final class MishapDrill {
     try (MishapRoundRunner rounds = new MishapRoundRunner(setup)) {
       Runtime.getRuntime().addShutdownHook(new Thread(rounds::close, "remove-testbed"));
       try {
-        plan.run(rounds);
+        plan.runRounds(rounds);
       } finally {
         passed = rounds.printSummaryAndCheckAllPassed();
       }
@@ -171,7 +173,7 @@ public final class MishapDrill {
                     options.sessionsPerSecond(),
                     options.writeCost().name().toLowerCase(Locale.ROOT)),
             (testbed, round) ->
-                FalseAlarmCheck.run(
+                FalseStatusAlarmCheck.run(
                     Duration.ofMinutes(options.minutes()),
                     options.sessionsPerSecond(),
                     testbed,

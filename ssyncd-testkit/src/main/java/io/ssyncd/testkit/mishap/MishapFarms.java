@@ -3,8 +3,8 @@ package io.ssyncd.testkit.mishap;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.KeepalivedExample;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
@@ -97,7 +97,7 @@ final class MishapFarms {
    * Returns the nftables rules from {@code deploy/examples/nftables-farm.nft}, with the test's VIP,
    * backend addresses and port.
    */
-  static String nftRules(Distribution distribution) throws IOException {
+  static String nftRules(UnpackedDistribution distribution) throws IOException {
     return Files.readString(distribution.home().resolve("deploy/examples/nftables-farm.nft"))
         .replace("10.0.0.100", VIP)
         .replace("dport 80 ", "dport " + FarmKind.NFT.port() + " ")

@@ -44,7 +44,7 @@ final class MishapRoundRunner implements AutoCloseable {
     try {
       body.run(testbed, round);
       if (!round.needsNewCluster()) {
-        testbed.discardClientsCreatedDuringRound();
+        testbed.discardTemporaryClientsAndXtRecentEntries();
       }
     } catch (IOException | RuntimeException | AssertionError e) {
       round.recordStatuses("after the error", testbed.fetchAllStatuses());
@@ -67,7 +67,7 @@ final class MishapRoundRunner implements AutoCloseable {
    */
   private MishapTestbed ensureHealthyTestbed() throws IOException, InterruptedException {
     MishapTestbed testbed = current;
-    if (testbed != null && !testbed.awaitHealthy()) {
+    if (testbed != null && !testbed.awaitAllMembersHealthy()) {
       System.out.println(
           "FAILED between rounds:\n" + MishapTestbed.formatStatuses(testbed.fetchAllStatuses()));
       unhealthyClusters++;
@@ -79,7 +79,7 @@ final class MishapRoundRunner implements AutoCloseable {
       current = testbed;
       try {
         testbed.start();
-        testbed.discardClientsCreatedDuringRound();
+        testbed.discardTemporaryClientsAndXtRecentEntries();
       } catch (IOException e) {
         if (attempt == START_ATTEMPTS) {
           throw e;

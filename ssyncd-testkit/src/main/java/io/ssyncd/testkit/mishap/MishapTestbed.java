@@ -1,8 +1,8 @@
 package io.ssyncd.testkit.mishap;
 
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,7 +38,7 @@ final class MishapTestbed implements AutoCloseable {
    *     testbed
    */
   record TestbedSettings(
-      Distribution distribution,
+      UnpackedDistribution distribution,
       PromotionGateMode promotionGateMode,
       boolean useRealPound,
       Options.SessionWriteCpuCost writeCost,
@@ -132,22 +132,22 @@ final class MishapTestbed implements AutoCloseable {
             () -> {
               List<Status> statuses = fetchAllStatuses();
               return statuses.stream().allMatch(Status::isHealthy)
-                  && statuses.stream().anyMatch(Status::isActiveLeaderWithVip)
-                  && traffic.sendRequestFromEachClient().isEmpty();
+                  && statuses.stream().anyMatch(Status::isIngestingLeaderWithVip)
+                  && traffic.probeClientsAndReturnFirstError().isEmpty();
             });
     traffic.start();
-    if (!serving || new RecoveryOperator(this).awaitRecovery(START_LIMIT).isEmpty()) {
+    if (!serving || new SimulatedOperator(this).awaitRecovery(START_LIMIT).isEmpty()) {
       throw new IOException(
           "The new cluster did not become healthy. Clients: %s. Its logs are in %s.\n%s"
               .formatted(
-                  traffic.sendRequestFromEachClient().orElse("served"),
+                  traffic.probeClientsAndReturnFirstError().orElse("served"),
                   directory,
                   formatStatuses(fetchAllStatuses())));
     }
   }
 
   /** Waits until {@code status} exits with 0 on every member. Returns false on timeout. */
-  boolean awaitHealthy() throws IOException, InterruptedException {
+  boolean awaitAllMembersHealthy() throws IOException, InterruptedException {
     return Wait.until(START_LIMIT, () -> fetchAllStatuses().stream().allMatch(Status::isHealthy));
   }
 
@@ -211,8 +211,8 @@ final class MishapTestbed implements AutoCloseable {
    * only 100 entries by default, so leftover entries would fill it and evict the entries of the
    * long-lived clients.
    */
-  void discardClientsCreatedDuringRound() throws IOException, InterruptedException {
-    Set<String> addresses = traffic.discardNewClientsAndReturnAddresses();
+  void discardTemporaryClientsAndXtRecentEntries() throws IOException, InterruptedException {
+    Set<String> addresses = traffic.discardTemporaryClientsAndReturnAddresses();
     for (Balancer balancer : balancers) {
       Void unused =
           balancer

@@ -35,7 +35,7 @@ final class ProcessAlias {
             directory.resolve(name), ExternalCommand.find("cat").orElseThrow());
   }
 
-  String name() {
+  String uniqueProcessName() {
     return name;
   }
 
@@ -44,13 +44,13 @@ final class ProcessAlias {
    * track that process in place of the daemon. A background thread starts the process once the
    * daemon has set its own process name to {@code ssyncd}.
    */
-  void startAliasProcessForDaemon(ProcessHandle daemon) {
-    Thread thread = new Thread(() -> runAliasProcessUntilDaemonExits(daemon), "alias-" + name);
+  void startStandInProcessForKeepalived(ProcessHandle daemon) {
+    Thread thread = new Thread(() -> runStandInProcessUntilDaemonExits(daemon), "alias-" + name);
     thread.setDaemon(true);
     thread.start();
   }
 
-  private void runAliasProcessUntilDaemonExits(ProcessHandle daemon) {
+  private void runStandInProcessUntilDaemonExits(ProcessHandle daemon) {
     Path comm = Path.of("/proc", Long.toString(daemon.pid()), "comm");
     try {
       while (!Files.readString(comm).strip().equals("ssyncd")) {

@@ -10,7 +10,7 @@ import java.util.List;
 final class Round {
   private final String title;
   private final long startNanos = System.nanoTime();
-  private final LocalTime startTime = now();
+  private final LocalTime startTime = currentTimeOfDay();
   private final List<String> notes = new ArrayList<>();
   private final List<String> failures = new ArrayList<>();
   private final List<String> evidence = new ArrayList<>();
@@ -20,7 +20,7 @@ final class Round {
     this.title = title;
   }
 
-  private static LocalTime now() {
+  private static LocalTime currentTimeOfDay() {
     return LocalTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.MILLIS);
   }
 
@@ -44,7 +44,7 @@ final class Round {
 
   void fail(String message) {
     failures.add(message);
-    evidence.add("At " + now() + ": " + message);
+    evidence.add("At " + currentTimeOfDay() + ": " + message);
   }
 
   /** Marks this test round as failed, and requests a new cluster for the next round. */

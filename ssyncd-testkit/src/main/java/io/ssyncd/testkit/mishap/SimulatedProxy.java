@@ -126,30 +126,32 @@ final class SimulatedProxy implements Proxy {
                   Options.SessionWriteCpuCost.valueOf(args[1])
                       == Options.SessionWriteCpuCost.POUND));
       CompletableFuture<Void> unused =
-          pound.crashFuture().thenAccept(SimulatorProcessMain::haltAfterCrash);
+          pound
+              .crashReasonFuture()
+              .thenAccept(SimulatorProcessMain::haltJvmAfterSimulatedPoundCrash);
       HttpResponder listener =
           new HttpResponder(
               FarmKind.HTTP.port(),
-              (path, cookie, local) -> chooseBackendAddress(pound, path, cookie));
+              (path, cookie, local) -> routeRequestAndReturnBackendAddress(pound, path, cookie));
       System.out.println(READY);
       System.in.transferTo(OutputStream.nullOutputStream());
       listener.close();
       System.exit(0);
     }
 
-    private static void haltAfterCrash(String reason) {
+    private static void haltJvmAfterSimulatedPoundCrash(String reason) {
       System.err.println("The simulated Pound died: " + reason);
       Runtime.getRuntime().halt(1);
     }
 
-    private static Optional<String> chooseBackendAddress(
+    private static Optional<String> routeRequestAndReturnBackendAddress(
         PoundSimulator pound, String path, @Nullable String cookie) {
       int service = MishapFarms.SERVICE_PATHS.indexOf(path);
       if (cookie == null || service < 0) {
         return Optional.empty();
       }
       int backend =
-          pound.simulateClientRequest(0, service, cookie.getBytes(StandardCharsets.US_ASCII));
+          pound.routeClientRequestToBackend(0, service, cookie.getBytes(StandardCharsets.US_ASCII));
       return Optional.of(
           pound
               .farm()

@@ -58,7 +58,7 @@ final class TmpfsDisk implements AutoCloseable {
   }
 
   /** Deletes all files. */
-  void erase() {
+  void deleteAllFiles() {
     ExternalCommand.run(List.of("find", path.toString(), "-mindepth", "1", "-delete"))
         .assertSuccess();
   }

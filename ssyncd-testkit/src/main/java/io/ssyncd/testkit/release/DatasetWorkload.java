@@ -40,7 +40,7 @@ final class DatasetWorkload implements Workload {
     } else {
       testbed.awaitDatasetWritable(leader);
     }
-    TreeEdits.applyEditsForRound(testbed.datasetDirectory(leader), round);
+    TreeEdits.editTestFilesForRound(testbed.datasetDirectory(leader), round);
     // Wait for the next second before taking a snapshot. The retention policy keeps only one
     // dataset snapshot per second, so it would otherwise delete the previous snapshot.
     testbed

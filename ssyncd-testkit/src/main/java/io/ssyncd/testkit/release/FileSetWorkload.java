@@ -33,13 +33,13 @@ final class FileSetWorkload implements Workload {
 
   @Override
   public void applyChangeAndAwaitCommit(DaemonMember leader, int round) {
-    TreeEdits.applyEditsForRound(testbed.fileSetDirectory(leader), round);
+    TreeEdits.editTestFilesForRound(testbed.fileSetDirectory(leader), round);
     SortedMap<String, String> tree = TreeListing.of(testbed.fileSetDirectory(leader));
     publish(leader, newRequest("files-write").put("note", "round " + round), tree);
   }
 
   /** Rolls the file set back to its first version. The rollback is published as a new version. */
-  void restoreFirstVersion(DaemonMember leader) {
+  void rollBackFileSetToFirstVersion(DaemonMember leader) {
     long first = versions.firstKey();
     publish(
         leader, newRequest("files-restore").put("number", first), versions.firstEntry().getValue());

@@ -61,7 +61,7 @@ final class NftStore implements RecordStore {
   }
 
   @Override
-  public Set<String> readLocalRecords(DaemonMember member) {
+  public Set<String> readRecordsFromPoundOrKernel(DaemonMember member) {
     Set<String> lines = new HashSet<>();
     for (String map : List.of(IPV4_MAP, IPV6_MAP)) {
       ELEMENT

@@ -36,7 +36,7 @@ final class PoundStore implements RecordStore {
   }
 
   @Override
-  public Set<String> readLocalRecords(DaemonMember member) {
+  public Set<String> readRecordsFromPoundOrKernel(DaemonMember member) {
     return member.pound(ReleaseTestbed.FARM).sessions().stream()
         .map(session -> String.join(" ", List.of(session.split(" ", -1)).subList(0, 4)))
         .collect(toSet());

@@ -22,11 +22,11 @@ public interface RecordStore {
   Set<String> addTestRecords(DaemonMember member, int round);
 
   /** Returns all records in the member's Pound or kernel, as one string each. */
-  Set<String> readLocalRecords(DaemonMember member);
+  Set<String> readRecordsFromPoundOrKernel(DaemonMember member);
 
   /**
-   * Converts a JSON item of {@code ssyncdctl show} to the text form that {@link #readLocalRecords}
-   * returns.
+   * Converts a JSON item of {@code ssyncdctl show} to the text form that {@link
+   * #readRecordsFromPoundOrKernel} returns.
    */
   String formatRecord(JsonNode item);
 

@@ -27,23 +27,23 @@ final class RecordWorkload implements Workload {
     Set<String> added = store.addTestRecords(leader, round);
     cluster.awaitThat(
         leader.name() + " commits " + added,
-        () -> readReplicatedRecords(leader).containsAll(added));
+        () -> readRecordsFromReplicatedState(leader).containsAll(added));
     acknowledged.addAll(added);
   }
 
   @Override
   public void verify(DaemonMember leader) {
     for (DaemonMember member : cluster.members()) {
-      assertThat(readReplicatedRecords(member))
+      assertThat(readRecordsFromReplicatedState(member))
           .as("%s records in the table of %s", store.recordKind(), member.name())
           .containsAll(acknowledged);
     }
-    assertThat(store.readLocalRecords(leader))
+    assertThat(store.readRecordsFromPoundOrKernel(leader))
         .as("%s records in the Pound or kernel of the leader %s", store.recordKind(), leader.name())
         .containsAll(acknowledged);
   }
 
-  private Set<String> readReplicatedRecords(DaemonMember member) {
+  private Set<String> readRecordsFromReplicatedState(DaemonMember member) {
     return TestbedRequests.records(member, store.recordKind()).stream()
         .map(store::formatRecord)
         .collect(toSet());

@@ -7,8 +7,8 @@ import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.DataHost;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.SimulatedDatasetHost;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,7 +47,7 @@ public final class ReleaseTestbed implements AutoCloseable {
 
   private final Path directory;
   private final List<RecordStore> stores = new ArrayList<>(List.of(new PoundStore()));
-  private final Map<String, DataHost> disks = new HashMap<>();
+  private final Map<String, SimulatedDatasetHost> disks = new HashMap<>();
   private @Nullable BalancerNetwork network;
   private @Nullable DaemonCluster cluster;
 
@@ -61,12 +61,13 @@ public final class ReleaseTestbed implements AutoCloseable {
     return create(
         directory,
         features,
-        member -> DataHost.createWithBtrfs(diskDirectory(directory, member), 128 << 20));
+        member ->
+            SimulatedDatasetHost.createWithBtrfs(diskDirectory(directory, member), 128 << 20));
   }
 
   /**
-   * Creates balancers with all features and with the state that {@link #moveMemberDataTo} wrote.
-   * Starts no daemon and no Pound.
+   * Creates balancers with all features and with the state that {@link #moveDataOfAllMembersTo}
+   * wrote. Starts no daemon and no Pound.
    *
    * @param savedStateDirectory the directory with the saved state, whose contents are moved into
    *     the testbed
@@ -84,7 +85,7 @@ public final class ReleaseTestbed implements AutoCloseable {
         directory,
         Set.of(Feature.values()),
         member ->
-            DataHost.createFromBtrfsImage(
+            SimulatedDatasetHost.createFromBtrfsImage(
                 diskDirectory(directory, member), savedStateDirectory.resolve(member + ".btrfs")),
         settings);
   }
@@ -96,7 +97,7 @@ public final class ReleaseTestbed implements AutoCloseable {
   private static ReleaseTestbed create(
       Path directory,
       Set<Feature> features,
-      Function<String, DataHost> diskFactory,
+      Function<String, SimulatedDatasetHost> diskFactory,
       String... configLines)
       throws IOException, InterruptedException {
     ReleaseTestbed testbed = new ReleaseTestbed(directory);
@@ -112,7 +113,7 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   private ClusterSpec setUpHostsAndBuildSpec(
-      Set<Feature> features, Function<String, DataHost> diskFactory)
+      Set<Feature> features, Function<String, SimulatedDatasetHost> diskFactory)
       throws IOException, InterruptedException {
     ClusterSpec spec =
         ClusterSpec.inDirectory(directory)
@@ -139,7 +140,9 @@ public final class ReleaseTestbed implements AutoCloseable {
       setUpFileSet(spec);
     }
     return spec.onHosts(
-        features.contains(Feature.DATASET) ? setUpDisks(spec, hosts, diskFactory) : hosts);
+        features.contains(Feature.DATASET)
+            ? setUpDatasetDisksAndReturnHosts(spec, hosts, diskFactory)
+            : hosts);
   }
 
   private List<Host> setUpNamespacesAndKernelTables(ClusterSpec spec, Set<Feature> features)
@@ -147,7 +150,7 @@ public final class ReleaseTestbed implements AutoCloseable {
     BalancerNetwork balancers = BalancerNetwork.of(MEMBERS.size());
     network = balancers;
     if (features.contains(Feature.RECENT)) {
-      stores.add(new RecentStore(balancers));
+      stores.add(new RecentTableRecordStore(balancers));
       spec.enableXtRecentReplication();
     }
     if (features.contains(Feature.NFT)) {
@@ -175,15 +178,15 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Creates a btrfs disk for each member and configures the dataset on it. Returns hosts whose
    * commands run in the mount namespace of their disk.
    */
-  private List<Host> setUpDisks(
-      ClusterSpec spec, List<Host> hosts, Function<String, DataHost> diskFactory) {
+  private List<Host> setUpDatasetDisksAndReturnHosts(
+      ClusterSpec spec, List<Host> hosts, Function<String, SimulatedDatasetHost> diskFactory) {
     // Use a long snapshot interval, so that only the test creates dataset snapshots. Retain many
     // snapshots, so that none is pruned during the test.
     spec.addConfigLine("data { every = 1 h, min-free = 0 % }")
         .addConfigLine("data.keep { seconds = 64, minutes = 0, hours = 0, days = 0 }");
     List<Host> withDisks = new ArrayList<>();
     for (String member : MEMBERS) {
-      DataHost disk = diskFactory.apply(member);
+      SimulatedDatasetHost disk = diskFactory.apply(member);
       disks.put(member, disk);
       // Mount with noatime, because an updated file access time would count as a change of the
       // dataset.
@@ -207,7 +210,7 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Moves each member's data directory, file set and disk image into the target directory. All
    * daemons must be stopped.
    */
-  void moveMemberDataTo(Path target) throws IOException {
+  void moveDataOfAllMembersTo(Path target) throws IOException {
     for (DaemonMember member : cluster().members()) {
       Files.move(member.dataDirectory(), target.resolve(member.name()));
       Files.move(fileSetDirectory(member), target.resolve(member.name() + ".files"));
@@ -279,7 +282,7 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   void createDataset(DaemonMember member) {
-    DataHost disk = dataHostOf(member);
+    SimulatedDatasetHost disk = dataHostOf(member);
     disk.run("btrfs", "subvolume", "create", disk.mountPoint().resolve(DATASET).toString())
         .assertSuccess();
   }
@@ -333,7 +336,7 @@ public final class ReleaseTestbed implements AutoCloseable {
     return generations;
   }
 
-  private DataHost dataHostOf(DaemonMember member) {
+  private SimulatedDatasetHost dataHostOf(DaemonMember member) {
     return Objects.requireNonNull(disks.get(member.name()), "the testbed has no dataset");
   }
 
@@ -342,7 +345,7 @@ public final class ReleaseTestbed implements AutoCloseable {
     if (cluster != null) {
       cluster.close();
     }
-    disks.values().forEach(DataHost::close);
+    disks.values().forEach(SimulatedDatasetHost::close);
     if (network != null) {
       network.close();
     }

@@ -8,8 +8,8 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -62,15 +62,15 @@ public final class StoredDataRecorder {
         System.exit(69);
       }
     }
-    System.setProperty(Distribution.PROPERTY, args[0]);
+    System.setProperty(UnpackedDistribution.PROPERTY, args[0]);
     Path output = Path.of(args[1]);
     Path directory = Files.createTempDirectory("baseline");
     Path stored = Files.createDirectory(directory.resolve("stored"));
     try (ReleaseTestbed testbed = ReleaseTestbed.create(directory, Set.of(Feature.values()))) {
       JsonNode expected =
           new StoredDataRecorder(testbed)
-              .runWorkloadsAndCollectExpectedState(stored.resolve("saved.table"));
-      testbed.moveMemberDataTo(stored);
+              .runWorkloadsAndBuildExpectedDataJson(stored.resolve("saved.table"));
+      testbed.moveDataOfAllMembersTo(stored);
       Files.writeString(output.resolve("expected.json"), expected.toPrettyString() + "\n");
     }
     String archive = output.resolve("stored.tgz").toString();
@@ -79,13 +79,13 @@ public final class StoredDataRecorder {
     ExternalCommand.run(List.of("rm", "-r", directory.toString())).assertSuccess();
   }
 
-  private JsonNode runWorkloadsAndCollectExpectedState(Path snapshotFile) {
+  private JsonNode runWorkloadsAndBuildExpectedDataJson(Path snapshotFile) {
     ObjectNode expected = JSON.createObjectNode();
     cluster.startPounds().start();
     transferLeadershipAndRunWorkloads("lb1");
     DaemonMember leader = transferLeadershipAndRunWorkloads("lb2");
 
-    addRecentEntryForLaterPurge(leader);
+    addXtRecentEntryToBePurged(leader);
     expected.set("savedRecords", fetchRecordsWithoutVolatileFields(leader));
     leader.runCtl("snapshot", "save", snapshotFile.toString()).assertSuccess();
     // Purge an entry to force log compaction: the purge command makes every member take a Raft
@@ -122,10 +122,12 @@ public final class StoredDataRecorder {
     return leader;
   }
 
-  private void addRecentEntryForLaterPurge(DaemonMember leader) {
+  private void addXtRecentEntryToBePurged(DaemonMember leader) {
     for (RecordStore store : testbed.recordStores()) {
-      if (store instanceof RecentStore recent) {
-        String line = recent.addPacketTimestamps(leader, RecentStore.IPV4_TABLE, PURGED_ADDRESS, 1);
+      if (store instanceof RecentTableRecordStore recent) {
+        String line =
+            recent.simulatePacketsAndFormatEntry(
+                leader, RecentTableRecordStore.IPV4_TABLE, PURGED_ADDRESS, 1);
         cluster.awaitThat(
             leader.name() + " commits " + line,
             () ->

@@ -23,7 +23,7 @@ final class TreeEdits {
    * Rewrites a text file, adds a binary file, deletes an older one, changes a mode and retargets a
    * symbolic link. The result differs for each round.
    */
-  static void applyEditsForRound(Path root, int round) {
+  static void editTestFilesForRound(Path root, int round) {
     try {
       Path keys = Files.createDirectories(root.resolve("keys"));
       Files.setPosixFilePermissions(keys, PosixFilePermissions.fromString("rwxr-x---"));
@@ -47,10 +47,10 @@ final class TreeEdits {
     }
   }
 
-  private static void writeFileWithMode(Path file, byte[] content, int modeIndex)
+  private static void writeFileWithMode(Path file, byte[] content, int indexIntoPermissionList)
       throws IOException {
     Files.write(file, content);
     Files.setPosixFilePermissions(
-        file, PosixFilePermissions.fromString(MODES.get(modeIndex % MODES.size())));
+        file, PosixFilePermissions.fromString(MODES.get(indexIntoPermissionList % MODES.size())));
   }
 }

@@ -8,9 +8,9 @@ import io.ssyncd.testkit.AcknowledgedSessions;
 import io.ssyncd.testkit.ControlCall;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.SteadyClientTraffic;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,19 +48,22 @@ public final class UpgradeDrill implements AutoCloseable {
   /** The exit code of {@code ssyncdctl digest} while a member is unreachable. */
   private static final int INCOMPLETE = 75;
 
-  private final Distribution old;
-  private final Distribution next;
+  private final UnpackedDistribution old;
+  private final UnpackedDistribution next;
   private final ReleaseTestbed testbed;
   private final DaemonCluster cluster;
   private final SteadyClientTraffic clients;
   private final AcknowledgedSessions sessions = new AcknowledgedSessions();
   private final List<Workload> workloads = new ArrayList<>();
   private final Optional<FileSetWorkload> fileSet;
-  private final Map<DaemonMember, Distribution> installed = new HashMap<>();
+  private final Map<DaemonMember, UnpackedDistribution> installed = new HashMap<>();
   private int round;
 
   private UpgradeDrill(
-      ReleaseTestbed testbed, Set<Feature> features, Distribution old, Distribution next) {
+      ReleaseTestbed testbed,
+      Set<Feature> features,
+      UnpackedDistribution old,
+      UnpackedDistribution next) {
     this.old = old;
     this.next = next;
     this.testbed = testbed;
@@ -83,16 +86,16 @@ public final class UpgradeDrill implements AutoCloseable {
       System.err.println("usage: upgrade-drill OLD_DISTRIBUTION NEW_DISTRIBUTION");
       System.exit(64);
     }
-    Distribution old = Distribution.fromDirectory(Path.of(args[0]));
-    Distribution next = Distribution.fromDirectory(Path.of(args[1]));
+    UnpackedDistribution old = UnpackedDistribution.fromDirectory(Path.of(args[0]));
+    UnpackedDistribution next = UnpackedDistribution.fromDirectory(Path.of(args[1]));
     // Point the test kit at the old release, so that the old release's ssyncd program generates the
     // cluster's TLS certificates.
-    System.setProperty(Distribution.PROPERTY, old.home().toString());
+    System.setProperty(UnpackedDistribution.PROPERTY, old.home().toString());
     Path directory = Files.createTempDirectory("upgrade");
     try {
-      boolean fromFirstRelease = isFirstRelease(old, directory);
-      EmbeddingPrograms.checkCompatibility(directory, old, next, !fromFirstRelease);
-      Set<Feature> features = usableFeatures(fromFirstRelease);
+      boolean fromFirstRelease = isFirstSsyncdRelease(old, directory);
+      ApiCompatibilityPrograms.checkCompatibility(directory, old, next, !fromFirstRelease);
+      Set<Feature> features = featuresSupportedByOldReleaseAndMachine(fromFirstRelease);
       try (ReleaseTestbed testbed = ReleaseTestbed.create(directory, features);
           UpgradeDrill drill = new UpgradeDrill(testbed, features, old, next)) {
         drill.run(directory.resolve("saved.table"));
@@ -109,7 +112,8 @@ public final class UpgradeDrill implements AutoCloseable {
    * Returns whether the distribution is the first release, which is the only one that rejects the
    * configuration section {@code nft} as unknown.
    */
-  private static boolean isFirstRelease(Distribution release, Path directory) throws IOException {
+  private static boolean isFirstSsyncdRelease(UnpackedDistribution release, Path directory)
+      throws IOException {
     Path config = Files.writeString(directory.resolve("probe.conf"), "ssyncd { nft {} }");
     ExternalCommand.Result check =
         ExternalCommand.run(
@@ -121,7 +125,8 @@ public final class UpgradeDrill implements AutoCloseable {
    * Returns the features that both the old release and this machine support. Prints the reason for
    * each omitted feature.
    */
-  private static Set<Feature> usableFeatures(boolean upgradingFromFirstRelease) {
+  private static Set<Feature> featuresSupportedByOldReleaseAndMachine(
+      boolean upgradingFromFirstRelease) {
     Set<Feature> features = EnumSet.noneOf(Feature.class);
     for (Feature feature : Feature.values()) {
       if (upgradingFromFirstRelease && feature != Feature.RECENT) {
@@ -140,7 +145,7 @@ public final class UpgradeDrill implements AutoCloseable {
     cluster.members().forEach(member -> install(member, old));
     cluster.startPounds().start();
     DaemonMember leader = cluster.awaitLeader();
-    makeLeaderAndVerifyReplication(leader);
+    transferLeadershipAndVerifyReplication(leader);
     leader.runCtl("snapshot", "save", snapshotFile.toString()).assertSuccess();
     // Sessions created from now on must have a later timestamp than the saved snapshot. Pound's
     // timestamps are in whole seconds, so wait for the next second.
@@ -159,8 +164,8 @@ public final class UpgradeDrill implements AutoCloseable {
     System.out.println("upgrade-drill: all members run the new release, and nothing was lost");
   }
 
-  private void install(DaemonMember member, Distribution distribution) {
-    member.useDistribution(distribution);
+  private void install(DaemonMember member, UnpackedDistribution distribution) {
+    member.setInstalledDistribution(distribution);
     installed.put(member, distribution);
   }
 
@@ -168,7 +173,7 @@ public final class UpgradeDrill implements AutoCloseable {
    * Restarts a member with the given release, makes it the leader and verifies replication. If any
    * member runs a different release, repeats the verification with one such member as the leader.
    */
-  private void restartWithRelease(DaemonMember member, Distribution release) {
+  private void restartWithRelease(DaemonMember member, UnpackedDistribution release) {
     clients.start();
     int exit = member.stop();
     if (exit != TERMINATED) {
@@ -177,25 +182,25 @@ public final class UpgradeDrill implements AutoCloseable {
     DaemonMember leader = cluster.awaitLeader();
     // Change all replicated state except the file set while the member is stopped. Publishing a
     // file set version would wait 10 s for the stopped member.
-    changeRecordsAndDataset(leader);
+    applyWorkloadChangesExceptFileSet(leader);
     install(member, release);
     member.start();
-    makeLeaderAndVerifyReplication(member);
+    transferLeadershipAndVerifyReplication(member);
     cluster.members().stream()
         .filter(other -> !release.equals(installed.get(other)))
         .findFirst()
-        .ifPresent(this::makeLeaderAndVerifyReplication);
+        .ifPresent(this::transferLeadershipAndVerifyReplication);
   }
 
   /**
    * Makes the member the leader, changes every kind of replicated state on it, and verifies that
    * all members have the changes.
    */
-  private void makeLeaderAndVerifyReplication(DaemonMember leader) {
+  private void transferLeadershipAndVerifyReplication(DaemonMember leader) {
     testbed.transferLeadershipTo(leader);
     sessions.startCollectingCommittedKeys(cluster);
     clients.start();
-    changeRecordsAndDataset(leader);
+    applyWorkloadChangesExceptFileSet(leader);
     cluster.awaitThat(
         CLIENTS_PER_STEP + " clients of " + leader.name() + " are acknowledged",
         () ->
@@ -221,7 +226,7 @@ public final class UpgradeDrill implements AutoCloseable {
             .formatted(describeInstalledReleases(), leader.name(), sessions.count()));
   }
 
-  private void changeRecordsAndDataset(DaemonMember leader) {
+  private void applyWorkloadChangesExceptFileSet(DaemonMember leader) {
     round++;
     workloads.stream()
         .filter(workload -> !(workload instanceof FileSetWorkload))
@@ -239,7 +244,7 @@ public final class UpgradeDrill implements AutoCloseable {
         .runCtl("snapshot", "restore", snapshotFile.toString(), "--yes")
         .assertSuccess();
     DaemonMember leader = cluster.awaitLeader();
-    fileSet.ifPresent(workload -> workload.restoreFirstVersion(leader));
+    fileSet.ifPresent(workload -> workload.rollBackFileSetToFirstVersion(leader));
     verifyReplicatedDataOnAllMembers(leader, "restored the old release's backups");
   }
 

@@ -15,8 +15,9 @@
  *       and {@code WireSamples}.
  *   <li>As root, run {@code scripts/record-baseline VERSION}. The script builds the release and
  *       records the baseline with that build.
- *   <li>Add the version to {@code Releases.recorded()} and {@code ReleasedBytesTest.releases()}.
- *       {@code ReleasedSettingsTest} then lists any key that the files of step 2 lack.
+ *   <li>Add the version to {@code EarlierReleases.recorded()} and {@code
+ *       ReleasedBytesTest.releases()}. {@code ReleasedSettingsTest} then lists any key that the
+ *       files of step 2 lack.
  * </ol>
  */
 @NullMarked

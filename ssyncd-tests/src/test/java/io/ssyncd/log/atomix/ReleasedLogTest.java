@@ -19,7 +19,7 @@ import io.ssyncd.system.RecordLines;
 import io.ssyncd.system.storage.ReleasedDataArchive;
 import io.ssyncd.table.SavedTableReader;
 import io.ssyncd.table.SessionTable;
-import io.ssyncd.testkit.release.Releases;
+import io.ssyncd.testkit.release.EarlierReleases;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.reflect.Proxy;
@@ -47,13 +47,13 @@ class ReleasedLogTest {
 
   @BeforeAll
   static void unpack() throws IOException {
-    for (String release : Releases.allVersions()) {
+    for (String release : EarlierReleases.allVersions()) {
       RELEASES.put(release, ReleasedDataArchive.unpack(release, dir));
     }
   }
 
   @ParameterizedTest
-  @MethodSource("io.ssyncd.testkit.release.Releases#allVersions")
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#allVersions")
   void replayingSnapshotAndLogOfEarlierReleaseYieldsTheRecordedState(String release)
       throws Exception {
     ReleasedDataArchive released = RELEASES.get(release);
@@ -72,7 +72,7 @@ class ReleasedLogTest {
           .as("digests while replaying the log of %s", member)
           .contains(expected.required("digest").asText());
       assertThat(counts(table)).isEqualTo(expected.required("sessions"));
-      if (!release.equals(Releases.FIRST)) {
+      if (!release.equals(EarlierReleases.FIRST)) {
         assertThat(table.counts().keySet())
             .flatMap(table::records)
             .map(RecordLines::of)
@@ -82,7 +82,7 @@ class ReleasedLogTest {
   }
 
   @ParameterizedTest
-  @MethodSource("io.ssyncd.testkit.release.Releases#releasesWithRecordedData")
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesWithBaselineData")
   void readsExpectedRecordsFromSnapshotFileOfEarlierRelease(String release) throws IOException {
     ReleasedDataArchive released = RELEASES.get(release);
     assertThat(savedRecords(released))
@@ -98,7 +98,7 @@ class ReleasedLogTest {
   @Test
   void readsAllRecordsFromSnapshotFileSavedByTheFirstRelease() throws IOException {
     List<Kind> kinds =
-        savedRecords(RELEASES.get(Releases.FIRST)).stream()
+        savedRecords(RELEASES.get(EarlierReleases.FIRST)).stream()
             .map(record -> record.key().kind())
             .toList();
     assertThat(kinds).filteredOn(Kind.HTTP::equals).hasSize(700);

@@ -70,7 +70,7 @@ class BadInputTest {
         "the node leads", () -> leader.runCtl("show", "mode").stdout().equals("master\n"));
     cluster.awaitThat(
         "f1 is ingested", () -> FarmStatusJson.of(leader, "f1").path("ingesting").asBoolean());
-    leader.pound("f1").generateTraffic("client-", SESSIONS);
+    leader.pound("f1").simulateClientRequests("client-", SESSIONS);
     cluster.awaitSessionCount("f1", SESSIONS);
   }
 
@@ -159,7 +159,7 @@ class BadInputTest {
     String good = Files.readString(oddConfig);
     leader.pound("odd").start();
     try {
-      leader.pound("odd").generateTraffic("client-", 5);
+      leader.pound("odd").simulateClientRequests("client-", 5);
       cluster.awaitSessionCount("odd", 5);
       Files.writeString(oddConfig, good.replace("ListenHTTP", "# a comment\nListenHTPP"));
       cluster.awaitThat("status names the line", () -> warnings(leader).contains(oddConfig + ":"));

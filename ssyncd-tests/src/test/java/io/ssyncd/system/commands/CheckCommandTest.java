@@ -5,9 +5,9 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonProcess;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -85,7 +85,7 @@ class CheckCommandTest {
     command.addAll(List.of(wrapper));
     command.addAll(
         List.of(
-            Distribution.currentBuild().ssyncdPath().toString(),
+            UnpackedDistribution.currentBuild().ssyncdPath().toString(),
             "--check",
             "-c",
             config.toString()));
@@ -99,7 +99,8 @@ class CheckCommandTest {
         .contains("warning: nft.maps names \"inet shop clients4\", which this host lacks")
         .contains("\"inet shop clients6\"");
 
-    Path rules = Distribution.currentBuild().home().resolve("deploy/examples/nftables-farm.nft");
+    Path rules =
+        UnpackedDistribution.currentBuild().home().resolve("deploy/examples/nftables-farm.nft");
     host.run("nft", "-f", rules.toString());
     assertThat(check().stderr())
         .contains("net.ipv4.ip_forward = 1", "net.ipv6.conf.all.forwarding = 1")
@@ -154,7 +155,7 @@ class CheckCommandTest {
   }
 
   private String status() {
-    String tool = Distribution.currentBuild().ssyncdctlPath().toString();
+    String tool = UnpackedDistribution.currentBuild().ssyncdctlPath().toString();
     List<String> command =
         List.of(tool, "--socket", dir.resolve("ssyncd.sock").toString(), "status");
     return ExternalCommand.run(command).stdout().replaceAll("\\s+", " ");

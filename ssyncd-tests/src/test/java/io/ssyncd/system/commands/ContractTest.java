@@ -40,7 +40,7 @@ class ContractTest {
             .addFarm("f1", Farms.THREE_SERVICES)
             .build();
     leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").generateTraffic("client-", SESSIONS);
+    leader.pound("f1").simulateClientRequests("client-", SESSIONS);
     cluster.awaitSessionCount("f1", SESSIONS);
   }
 

@@ -33,7 +33,7 @@ class DigestTest {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").generateTraffic("client-", 100);
+      leader.pound("f1").simulateClientRequests("client-", 100);
       cluster.awaitSessionCount("f1", 100);
       DaemonMember follower = cluster.followers().get(0);
       DaemonMember other = cluster.followers().get(1);

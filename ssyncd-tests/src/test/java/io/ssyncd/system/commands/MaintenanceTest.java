@@ -28,7 +28,7 @@ class MaintenanceTest {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("shop", Farms.ONE_SERVICE).build()) {
       DaemonMember out = cluster.startPounds().start().awaitLeader();
-      out.pound("shop").generateTraffic("client-", 20);
+      out.pound("shop").simulateClientRequests("client-", 20);
       cluster.awaitSessionCount("shop", 20);
 
       ExternalCommand.Result taken = out.runCtl("maintenance", "on").assertSuccess();
@@ -48,7 +48,7 @@ class MaintenanceTest {
       next.kill();
       DaemonMember third = cluster.awaitLeader();
       assertThat(third).as("the only one that may lead").isNotSameAs(out);
-      third.pound("shop").generateTraffic("later-", 10);
+      third.pound("shop").simulateClientRequests("later-", 10);
       cluster.awaitThat(
           "it replicates",
           () -> out.status().orElseThrow().at("/sessions/http/shop").asInt() == 30);

@@ -10,8 +10,8 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -32,7 +32,8 @@ class MemberDiffTest {
    * becomes an ordinary argument.
    */
   private static String divergingDaemonJavaOptions() throws Exception {
-    Path lib = Distribution.currentBuild().ssyncdctlPath().resolveSibling("../lib").normalize();
+    Path lib =
+        UnpackedDistribution.currentBuild().ssyncdctlPath().resolveSibling("../lib").normalize();
     Path tests =
         Path.of(
             DivergingStateDaemon.class.getProtectionDomain().getCodeSource().getLocation().toURI());
@@ -54,12 +55,12 @@ class MemberDiffTest {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       DaemonMember good = cluster.followers().get(0);
       DaemonMember bad = cluster.followers().get(1);
-      leader.pound("f1").generateTraffic("client-", 500);
+      leader.pound("f1").simulateClientRequests("client-", 500);
       cluster.awaitSessionCount("f1", 500);
       assertThat(good.runCtl("diff", leader.name(), bad.name()).exitCode()).isZero();
 
       Path garble = Files.createFile(bad.dataDirectory().resolveSibling("garble"));
-      leader.pound("f1").generateTraffic("differs-", 2);
+      leader.pound("f1").simulateClientRequests("differs-", 2);
       cluster.awaitThat(
           "all have two more, though not the same",
           () -> cluster.members().stream().allMatch(member -> sessions(member) == 502));

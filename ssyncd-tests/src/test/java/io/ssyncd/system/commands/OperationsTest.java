@@ -8,8 +8,8 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -42,12 +42,12 @@ class OperationsTest {
             .members("lb1", "lb2", "lb3", "lb4")
             .addFarm("shop", Farms.ONE_SERVICE);
     for (String name : List.of("lb1", "lb2", "lb3")) {
-      spec.setMembersListedInConfigFile(name, "lb1", "lb2", "lb3");
+      spec.overrideMemberListInConfigOf(name, "lb1", "lb2", "lb3");
     }
     Runbook runbook = Runbook.read("operations/maintenance.md", "operations/membership.md");
-    try (DaemonCluster cluster = spec.setMembersListedInConfigFile("lb4", "lb4", "lb2").build()) {
+    try (DaemonCluster cluster = spec.overrideMemberListInConfigOf("lb4", "lb4", "lb2").build()) {
       DaemonMember leader = cluster.startPounds().start("lb1", "lb2", "lb3").awaitLeader();
-      leader.pound("shop").generateTraffic("client-", SESSIONS - 1);
+      leader.pound("shop").simulateClientRequests("client-", SESSIONS - 1);
       leader.pound("shop").runSimulatorCommand("request 0/0 " + FORGOTTEN);
       cluster.awaitSessionCount("shop", SESSIONS);
 
@@ -69,7 +69,7 @@ class OperationsTest {
     List<String> words = new ArrayList<>(List.of(line.command().split(" ")));
     String program = words.remove(0);
     if (line.host().equals("ca")) {
-      words.add(0, Distribution.currentBuild().ssyncdPath().toString());
+      words.add(0, UnpackedDistribution.currentBuild().ssyncdPath().toString());
       ExternalCommand.run(dir, words).assertSuccess();
     } else if (program.equals("systemctl")) {
       assertThat(words).containsExactly("start", "ssyncd");

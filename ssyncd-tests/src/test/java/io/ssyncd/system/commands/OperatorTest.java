@@ -99,14 +99,14 @@ class OperatorTest {
   @Test
   void stopCommandPausesReplicationOfAFarmEvenAfterLeaderChange() {
     DaemonMember leader = cluster.awaitLeader();
-    leader.pound("f2").generateTraffic("kept-", 50);
+    leader.pound("f2").simulateClientRequests("kept-", 50);
     int held = leader.pound("f2").sessions().size();
     cluster.awaitThat("f2 is held", () -> sessions(leader, "f2") >= 50);
 
     assertThat(cluster.followers().get(0).runCtl("stop", "http", "f2").assertSuccess().stdout())
         .isEqualTo("http farm removed\n");
     cluster.awaitThat("f2 is not ingested", () -> !ingests(leader, "f2"));
-    leader.pound("f2").generateTraffic("unseen-", 50);
+    leader.pound("f2").simulateClientRequests("unseen-", 50);
     leader.runCtl("switch", "backup").assertSuccess();
     DaemonMember next = cluster.awaitLeader();
     cluster.awaitConvergence();
@@ -121,8 +121,8 @@ class OperatorTest {
   @Test
   void clearDeletesSessionsOfOneFarmAndPrintsItsName() {
     DaemonMember leader = cluster.awaitLeader();
-    leader.pound("f1").generateTraffic("other-", 10);
-    leader.pound("f2").generateTraffic("cleared-", 10);
+    leader.pound("f1").simulateClientRequests("other-", 10);
+    leader.pound("f2").simulateClientRequests("cleared-", 10);
     cluster.awaitThat("both are held", () -> sessions(leader, "f2") >= 10);
     cluster.followers().get(0).runCtl("stop", "http", "f2").assertSuccess();
 

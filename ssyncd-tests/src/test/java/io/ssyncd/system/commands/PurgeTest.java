@@ -49,8 +49,8 @@ class PurgeTest {
             .addFarm("f1", Farms.LONG_TTL)
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").generateTraffic("bob-", 50);
-    leader.pound("f1").generateTraffic("alice-", 1);
+    leader.pound("f1").simulateClientRequests("bob-", 50);
+    leader.pound("f1").simulateClientRequests("alice-", 1);
     cluster.awaitSessionCount("f1", 51);
     DaemonMember away = cluster.followers().get(0);
     DaemonMember stays = cluster.followers().get(1);
@@ -89,13 +89,13 @@ class PurgeTest {
     int sessions = 50;
     for (DaemonMember next : List.of(away, leader)) {
       transferLeadershipTo(next);
-      next.pound("f1").generateTraffic(next.name() + "-", 1);
+      next.pound("f1").simulateClientRequests(next.name() + "-", 1);
       cluster.awaitSessionCount("f1", ++sessions);
       assertThat(next.runCtl("show", "http").assertSuccess().stdout())
           .contains("bob-0")
           .doesNotContain(KEY);
     }
-    leader.pound("f1").generateTraffic("alice-", 1);
+    leader.pound("f1").simulateClientRequests("alice-", 1);
     cluster.awaitSessionCount("f1", ++sessions);
 
     leader.runCtl("clear", "http", "--yes").assertSuccess();
@@ -103,7 +103,7 @@ class PurgeTest {
     // the clear command.
     leader.runCtl("purge", "--key", "nobody").assertSuccess();
     restartDaemons();
-    cluster.awaitLeader().pound("f1").generateTraffic("carol-", 1);
+    cluster.awaitLeader().pound("f1").simulateClientRequests("carol-", 1);
     cluster.awaitThat(
         "carol is replicated", () -> leader.runCtl("show", "http").stdout().contains("carol-0"));
     cluster.awaitSessionCount("f1", 1);

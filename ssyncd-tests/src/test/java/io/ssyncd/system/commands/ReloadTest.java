@@ -39,8 +39,8 @@ class ReloadTest {
         each.replaceInConfigFile(FARM_2, "#" + FARM_2);
       }
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").generateTraffic("client-", 50);
-      leader.pound("f2").generateTraffic("early-", 20);
+      leader.pound("f1").simulateClientRequests("client-", 50);
+      leader.pound("f2").simulateClientRequests("early-", 20);
       cluster.awaitSessionCount("f1", 50);
       assertThat(leader.runCtl("reload").assertSuccess().stdout())
           .startsWith("No settings have changed.\n");

@@ -78,7 +78,7 @@ class SeenInBrowserTest {
     try (DaemonCluster cluster = spec.build();
         Browser browser = new Browser(dir)) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      leader.pound(FARM).generateTraffic("secret-", SESSIONS);
+      leader.pound(FARM).simulateClientRequests("secret-", SESSIONS);
       cluster.awaitSessionCount(FARM, SESSIONS);
       DaemonMember watched = cluster.followers().get(0);
 
@@ -166,7 +166,7 @@ class SeenInBrowserTest {
         // The screenshot for the manual needs more chart samples than the assertions do.
         int rounds = manual == null ? 1 : 4;
         for (int round = 1; round <= rounds; round++) {
-          leader.pound(VipCluster.FARM).generateTraffic("secret-" + round + "-", SESSIONS);
+          leader.pound(VipCluster.FARM).simulateClientRequests("secret-" + round + "-", SESSIONS);
           addElements(network.namespaceOf(leader), round);
           awaitRecords(browser, 101 + round * (SESSIONS + 100));
         }

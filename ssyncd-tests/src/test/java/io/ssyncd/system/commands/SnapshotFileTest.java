@@ -40,7 +40,7 @@ class SnapshotFileTest {
   static void start() {
     cluster = ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").generateTraffic("client-", SESSIONS);
+    leader.pound("f1").simulateClientRequests("client-", SESSIONS);
     cluster.awaitSessionCount("f1", SESSIONS);
   }
 

@@ -13,8 +13,8 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -63,7 +63,7 @@ class ToolTest {
     cluster = spec.build().startPounds();
     leader = cluster.start().awaitLeader();
     follower = cluster.followers().get(0);
-    leader.pound("f1").generateTraffic("client-", 30);
+    leader.pound("f1").simulateClientRequests("client-", 30);
     leader.pound("basic").runSimulatorCommand("request 0/0 " + SECRET);
     cluster.awaitSessionCount("f1", 30);
     cluster.awaitSessionCount("basic", 1);
@@ -274,7 +274,7 @@ class ToolTest {
 
     WatchProcess(String... arguments) throws IOException {
       List<String> command = new ArrayList<>();
-      command.add(Distribution.currentBuild().ssyncdctlPath().toString());
+      command.add(UnpackedDistribution.currentBuild().ssyncdctlPath().toString());
       command.addAll(List.of("--socket", follower.controlSocket().toString(), "watch"));
       command.addAll(List.of(arguments));
       process = new ProcessBuilder(command).redirectErrorStream(true).start();

@@ -145,7 +145,7 @@ class WriteTest {
    * is committed.
    */
   @Test
-  void writeCommandFailsAfterRestartWithNeitherQuorumNorSnapshot() throws Exception {
+  void writeCommandFailsAfterRestartWithoutQuorumOrRaftSnapshot() throws Exception {
     cluster =
         ClusterSpec.inDirectory(dir)
             .disableStandbySync()
@@ -153,7 +153,7 @@ class WriteTest {
             .addFarm("f1", Farms.LONG_TTL)
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").generateTraffic("client-", 100);
+    leader.pound("f1").simulateClientRequests("client-", 100);
     cluster.awaitSessionCount("f1", 100);
     DaemonMember alone = cluster.followers().get(0);
     cluster.killAll();

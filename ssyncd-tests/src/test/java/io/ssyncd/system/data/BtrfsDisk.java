@@ -1,6 +1,6 @@
 package io.ssyncd.system.data;
 
-import io.ssyncd.testkit.DataHost;
+import io.ssyncd.testkit.SimulatedDatasetHost;
 import java.nio.file.Path;
 import java.util.Set;
 
@@ -9,7 +9,7 @@ final class BtrfsDisk extends DatasetTestDisk {
   private final Path copies;
 
   BtrfsDisk(Path dir) {
-    super(DataHost.createWithBtrfs(dir, BYTES));
+    super(SimulatedDatasetHost.createWithBtrfs(dir, BYTES));
     copies = host.mountPoint().resolve("copies");
     host.run("mount", "-o", "remount,noatime", host.mountPoint().toString()).assertSuccess();
   }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.DataHost;
+import io.ssyncd.testkit.SimulatedDatasetHost;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,7 +59,7 @@ abstract class DatasetScenarioFixture {
 
   @BeforeAll
   void requireFileSystemSupport(@TempDir Path shared) {
-    DataHost.unavailableReason().ifPresent(Assumptions::abort);
+    SimulatedDatasetHost.unavailableReason().ifPresent(Assumptions::abort);
     dir = shared;
   }
 

@@ -1,7 +1,7 @@
 package io.ssyncd.system.data;
 
-import io.ssyncd.testkit.DataHost;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.SimulatedDatasetHost;
 import java.nio.file.Path;
 import java.util.Set;
 import java.util.TreeSet;
@@ -28,9 +28,9 @@ abstract class DatasetTestDisk {
     STEP_DOWN
   }
 
-  final DataHost host;
+  final SimulatedDatasetHost host;
 
-  DatasetTestDisk(DataHost host) {
+  DatasetTestDisk(SimulatedDatasetHost host) {
     this.host = host;
   }
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.DataHost;
+import io.ssyncd.testkit.SimulatedDatasetHost;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Assumptions;
@@ -23,8 +23,8 @@ class MinFreeTest {
 
   /** Without a new snapshot, the old snapshot would hold the space of deleted files forever. */
   @Test
-  void membersPruneOldSnapshotWhenDiskIsNearlyFull() throws IOException {
-    DataHost.unavailableReason().ifPresent(Assumptions::abort);
+  void nearlyFullDiskRegainsSpaceOfDeletedFilesByPruningSnapshot() throws IOException {
+    SimulatedDatasetHost.unavailableReason().ifPresent(Assumptions::abort);
     try (DatasetTestCluster data = new DatasetTestCluster(dir, BtrfsDisk::new, "lb1", "lb2")) {
       data.cluster
           .members()

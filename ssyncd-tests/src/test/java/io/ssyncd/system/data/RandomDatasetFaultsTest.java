@@ -8,7 +8,7 @@ import io.ssyncd.system.data.DatasetFaults.Kind;
 import io.ssyncd.system.data.WriteLedger.Write;
 import io.ssyncd.testkit.ControlCall;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.DataHost;
+import io.ssyncd.testkit.SimulatedDatasetHost;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -76,7 +76,7 @@ class RandomDatasetFaultsTest {
 
   @BeforeAll
   static void requireBtrfs() {
-    DataHost.unavailableReason().ifPresent(Assumptions::abort);
+    SimulatedDatasetHost.unavailableReason().ifPresent(Assumptions::abort);
   }
 
   @BeforeEach

@@ -8,7 +8,7 @@ import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.ControlCall;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.DataHost;
+import io.ssyncd.testkit.SimulatedDatasetHost;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,7 +47,7 @@ class WithoutDataTest {
 
   @Test
   void witnessEnablesFailoverWithoutHoldingAReplica() throws IOException {
-    DataHost.unavailableReason().ifPresent(Assumptions::abort);
+    SimulatedDatasetHost.unavailableReason().ifPresent(Assumptions::abort);
     try (DatasetTestCluster data = new DatasetTestCluster(dir, BtrfsDisk::new, "lb1", "lb2", "w")) {
       data.startWithDataset();
       data.awaitAllWritesReplicated();

@@ -1,13 +1,13 @@
 package io.ssyncd.system.data;
 
-import io.ssyncd.testkit.DataHost;
+import io.ssyncd.testkit.SimulatedDatasetHost;
 import java.nio.file.Path;
 import java.util.Set;
 
 /** A ZFS pool for dataset tests. The replicated dataset has one child dataset. */
 final class ZfsDisk extends DatasetTestDisk {
   ZfsDisk(Path dir) {
-    super(DataHost.createWithZfs(dir, BYTES));
+    super(SimulatedDatasetHost.createWithZfs(dir, BYTES));
     runShell("zfs set atime=off tank").assertSuccess();
   }
 

@@ -108,14 +108,14 @@ class ChangedFarmTest {
         for (DaemonMember member : cluster.members()) {
           pound(member).configure(farm(member.host(), FarmChange::after));
         }
-        pound(first).restartWithCurrentConfig();
+        pound(first).restartAllProcessesAndRereadConfig();
         transferLeadershipTo(cluster, first);
         assertThat(reassignedClients(originalBackends, first))
             .as("the standby has the changed file")
             .isEmpty();
 
         pound(first).configure(farm(first.host(), FarmChange::before));
-        pound(first).restartWithCurrentConfig();
+        pound(first).restartAllProcessesAndRereadConfig();
         cluster.awaitThat(
             "the leader's Pound read another file: it is written, or another member leads",
             () -> reassignedClients(originalBackends, cluster.awaitLeader()).isEmpty());
@@ -149,7 +149,7 @@ class ChangedFarmTest {
         cluster.awaitSessionCount(FARM, originalBackends.size());
 
         pound(renamed).configure(withRenamedServices(farm(renamed.host(), FarmChange::before)));
-        pound(renamed).restartWithCurrentConfig();
+        pound(renamed).restartAllProcessesAndRereadConfig();
         cluster.awaitThat(
             "the leader names who is not prepared",
             () -> leader.runCtl("-o", "json", "status").stdout().contains("member-unprepared"));

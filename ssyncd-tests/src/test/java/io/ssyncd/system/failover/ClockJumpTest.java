@@ -55,15 +55,12 @@ class ClockJumpTest {
     String problem = DaemonCluster.movableClocksUnavailableReason().orElse("");
     assumeTrue(problem.isEmpty(), "NOT TESTED: clocks that jump: " + problem);
     cluster =
-        ClusterSpec.inDirectory(dir)
-            .enableShiftableWallClocks()
-            .addFarm("f1", FIVE_MINUTES)
-            .build();
+        ClusterSpec.inDirectory(dir).enableMovableClocks().addFarm("f1", FIVE_MINUTES).build();
 
     leader = cluster.startPounds().start().awaitLeader();
     follower = cluster.followers().get(0);
     acknowledged.startCollectingCommittedKeys(cluster);
-    leader.pound("f1").generateTraffic("earlier-", INITIAL_SESSIONS);
+    leader.pound("f1").simulateClientRequests("earlier-", INITIAL_SESSIONS);
     cluster.awaitSessionCount("f1", INITIAL_SESSIONS);
     clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
     clients.start();

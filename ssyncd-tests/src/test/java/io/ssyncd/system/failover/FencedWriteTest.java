@@ -62,7 +62,7 @@ class FencedWriteTest {
    * and "Z" blocks the write halfway until the test opens the pipe.
    */
   @Test
-  void deposedLeaderStopsKernelWritesAndSuccessorHasAllEntries() throws Exception {
+  void deposedLeaderStopsWritingXtRecentTablesAndSuccessorRestoresAll() throws Exception {
     startWithKernelTables();
     DaemonMember oldLeader = cluster.followers().get(0);
     Path pipe = oldLeader.directory().resolve("tables").resolve("M");
@@ -139,11 +139,11 @@ class FencedWriteTest {
    * middle of its write.
    */
   @Test
-  void deposedLeaderStopsPoundWritesAndSuccessorHasAllSessions() throws Exception {
+  void deposedLeaderStopsWritingPoundSessionsAndSuccessorRestoresAll() throws Exception {
     cluster =
         ClusterSpec.inDirectory(dir).disableStandbySync().addFarm("f1", Farms.LONG_TTL).build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").generateTraffic(CLIENT, SESSIONS);
+    leader.pound("f1").simulateClientRequests(CLIENT, SESSIONS);
     cluster.awaitSessionCount("f1", SESSIONS);
     DaemonMember oldLeader = cluster.followers().get(0);
     oldLeader.pound("f1").runSimulatorCommand("stall-after " + WRITTEN);

@@ -36,7 +36,7 @@ class KilledLeaderTest {
             .build()) {
       cluster.startPounds().start();
       DaemonMember leader = cluster.awaitLeader();
-      leader.pound("f1").generateTraffic("client-", SESSIONS);
+      leader.pound("f1").simulateClientRequests("client-", SESSIONS);
       cluster.awaitSessionCount("f1", SESSIONS);
       List<String> before = leader.pound("f1").sessions();
 

@@ -35,7 +35,7 @@ class LeaderRoundsTest {
       Set<String> replicatedSessions = new HashSet<>();
       for (int round = 0; round < ROUNDS; round++) {
         DaemonMember leader = cluster.awaitLeader();
-        leader.pound("f1").generateTraffic("round-" + round + "-", SESSIONS);
+        leader.pound("f1").simulateClientRequests("round-" + round + "-", SESSIONS);
         cluster.awaitConvergence();
         cluster.awaitThat(
             "all of this round is held",

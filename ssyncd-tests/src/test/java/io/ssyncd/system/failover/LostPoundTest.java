@@ -38,7 +38,7 @@ class LostPoundTest {
             .addFarm("f2", Farms.THREE_SERVICES)
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").generateTraffic("client-", SESSIONS);
+    leader.pound("f1").simulateClientRequests("client-", SESSIONS);
     expectedSessions = SESSIONS;
   }
 
@@ -68,7 +68,7 @@ class LostPoundTest {
     cluster.awaitThat(
         "the new Pound holds all", () -> leader.pound("f1").sessionCount() >= expectedSessions);
     assertThat(leader.pound("f1").sessions()).isEqualTo(before);
-    leader.pound("f1").generateTraffic("after-", 10);
+    leader.pound("f1").simulateClientRequests("after-", 10);
     expectedSessions += 10;
     cluster.awaitSessionCount("f1", expectedSessions);
     assertThat(cluster.awaitLeader()).isSameAs(leader);

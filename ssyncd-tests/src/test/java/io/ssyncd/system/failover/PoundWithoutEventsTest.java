@@ -8,7 +8,7 @@ import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
-import io.ssyncd.testkit.SyncClient;
+import io.ssyncd.testkit.PoundSessionSocketClient;
 import io.ssyncd.testkit.SyncFrame;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -42,7 +42,7 @@ class PoundWithoutEventsTest {
   void start() {
     cluster = ClusterSpec.inDirectory(dir).addFarm("f1", Farms.THREE_SERVICES).build();
     affectedMember = cluster.startPounds().start().awaitLeader();
-    affectedMember.pound("f1").generateTraffic("client-", SESSIONS);
+    affectedMember.pound("f1").simulateClientRequests("client-", SESSIONS);
     cluster.awaitSessionCount("f1", SESSIONS);
   }
 
@@ -73,7 +73,7 @@ class PoundWithoutEventsTest {
         () -> affectedMember.readDaemonLog().contains("Handing leadership"));
     DaemonMember successor = cluster.awaitLeader();
     assertThat(successor).isNotSameAs(affectedMember);
-    successor.pound("f1").generateTraffic("after-", 10);
+    successor.pound("f1").simulateClientRequests("after-", 10);
     cluster.awaitSessionCount("f1", SESSIONS + 10);
 
     affectedMember.pound("f1").kill();
@@ -91,7 +91,8 @@ class PoundWithoutEventsTest {
    * session events.
    */
   private void breakEventStream() {
-    try (SyncClient client = SyncClient.connect(affectedMember.poundSocket("f1"))) {
+    try (PoundSessionSocketClient client =
+        PoundSessionSocketClient.connect(affectedMember.poundSocket("f1"))) {
       client.send(SyncFrame.encodeDumpRequest("f1"));
       assertThat(client.read(1, Duration.ofSeconds(30))).isNotEmpty();
     } catch (IOException e) {

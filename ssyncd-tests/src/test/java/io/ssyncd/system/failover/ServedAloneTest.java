@@ -114,7 +114,7 @@ class ServedAloneTest {
   @Test
   void sessionsCreatedDuringQuorumLossReachTheNextLeader() throws Exception {
     DaemonMember first = awaitServing();
-    first.pound("f1").generateTraffic("before-", BEFORE);
+    first.pound("f1").simulateClientRequests("before-", BEFORE);
     cluster.awaitSessionCount("f1", BEFORE);
     List<String> before = first.pound("f1").sessions();
 
@@ -136,7 +136,7 @@ class ServedAloneTest {
     cluster.awaitThat(
         "the Pound that took its place was written as well",
         () -> survivor.pound("f1").sessions().equals(before));
-    survivor.pound("f1").generateTraffic("alone-", ALONE);
+    survivor.pound("f1").simulateClientRequests("alone-", ALONE);
 
     // Suspend the survivor so that one of the restarted members wins the election.
     survivor.suspend();

@@ -56,7 +56,7 @@ class ShiftedClockTest {
     cluster =
         ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
-            .enableShiftableWallClocks()
+            .enableMovableClocks()
             .enableXtRecentReplication()
             .build();
     leader = cluster.member("lb1");

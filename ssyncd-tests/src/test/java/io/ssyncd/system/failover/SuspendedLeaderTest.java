@@ -29,7 +29,7 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
 
   @Test
   @Tag("share-7")
-  void deposedLeaderCommitsNoStaleSessionsInThreeRounds() {
+  void deposedLeaderCommitsNoStaleSessionsAfterThreeSuspensions() {
     runRounds(3);
   }
 
@@ -40,7 +40,7 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
   @Test
   @Tag("soak")
   @Timeout(value = 2, unit = TimeUnit.HOURS)
-  void deposedLeaderCommitsNoStaleSessionsInManyRounds() {
+  void deposedLeaderCommitsNoStaleSessionsAfterManySuspensions() {
     runRounds(Integer.getInteger("ssyncd.rounds", 50));
   }
 
@@ -64,10 +64,10 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
     oldLeader.suspend();
     // Stop the traffic before the socket to the suspended daemon fills up, because Pound would then
     // block too.
-    clients.stop(oldLeader);
+    clients.stopTrafficTo(oldLeader);
     pauses.add(suspended, awaitFirstAcknowledgedNanos(followers));
 
-    oldLeader.pound("f1").generateTraffic(stale, STALE);
+    oldLeader.pound("f1").simulateClientRequests(stale, STALE);
     List<String> oldLeaderSessions = oldLeader.pound("f1").sessions();
     oldLeader.resume();
     cluster.await(

@@ -17,7 +17,7 @@ class TrackFileAfterExitTest {
   @TempDir Path dir;
 
   @Test
-  void trackFileThatBlocksVipIsNotResetAfterDaemonExits() throws IOException {
+  void execStopPostKeepsTrackFileValueThatBlocksVip() throws IOException {
     Path ready = Files.writeString(dir.resolve("ready"), "-254\n");
 
     VipCluster.runExecStopPostOnTrackFile(ready);
@@ -26,7 +26,7 @@ class TrackFileAfterExitTest {
   }
 
   @Test
-  void trackFileIsResetAfterLeaderIsKilled() throws IOException {
+  void execStopPostResetsKilledLeadersTrackFileToStoppedValue() throws IOException {
     Path ready = Files.writeString(dir.resolve("ready"), "100\n");
     Files.writeString(dir.resolve("ready.stopped"), "0\n");
 

@@ -76,9 +76,9 @@ final class FileSetTestCluster implements AutoCloseable {
         NetworkNamespace balancer = network.namespaces().get(i);
         Path own = Files.createDirectory(dir.resolve(names.get(i) + "." + SET));
         Files.setPosixFilePermissions(own, PosixFilePermissions.fromString("rwxr-xr-x"));
-        balancer.mountPrivateDirectory(own, path);
+        balancer.bindMountAndReturnCommandPrefix(own, path);
         List<String> enter =
-            balancer.mountPrivateDirectory(
+            balancer.bindMountAndReturnCommandPrefix(
                 CheckAndReloadControl.controlDirectoryOf(dir, names.get(i)),
                 CheckAndReloadControl.controlMountPoint(dir));
         hosts.add(new Host(network.hosts().get(i).address(), enter));
@@ -159,7 +159,10 @@ final class FileSetTestCluster implements AutoCloseable {
   /** Bind-mounts a file over the path {@code at}, visible only to the given member. */
   void bindMountOn(DaemonMember member, Path file, Path at)
       throws IOException, InterruptedException {
-    network.namespaces().get(cluster.members().indexOf(member)).mountPrivateDirectory(file, at);
+    network
+        .namespaces()
+        .get(cluster.members().indexOf(member))
+        .bindMountAndReturnCommandPrefix(file, at);
   }
 
   void setConnected(DaemonMember member, boolean connected)

@@ -21,8 +21,7 @@ class FilesWithheldTest {
   private static final int TRY_AGAIN = 75;
 
   @Test
-  void openLogFileIsReportedAndDoesNotBlockReplicationOfOtherFiles(@TempDir Path dir)
-      throws Exception {
+  void fileOpenForWritingRaisesWarningWhileOtherFilesReplicate(@TempDir Path dir) throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     try (FileSetTestCluster sets = FileSetTestCluster.startWithoutVip(dir)) {
       DaemonMember author = sets.cluster.members().get(0);

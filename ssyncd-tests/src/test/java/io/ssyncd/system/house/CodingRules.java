@@ -139,10 +139,10 @@ final class CodingRules {
             "BlobFileIndex",
             "BtrfsPreservedCopies",
             "BtrfsDriver",
-            "SubvolumeQuarantine",
+            "DelayedSubvolumeDeleter",
             "SnapshotSaveCommand",
             "StagedTree",
-            "SyncedSnapshot",
+            "CrashSafeSnapshot",
             "ZfsPreservedCopies");
   }
 

@@ -55,7 +55,7 @@ public class PublicSignaturesTest {
   }
 
   @Test
-  void listsInterfaceMembersAndMarksAbstractMethods() {
+  void signaturesIncludeInterfaceMembersAndMarkAbstractMethods() {
     String read =
         "<E extends T> java.util.List<E> read(T, java.lang.String[]...) throws java.io.IOException";
     assertThat(of(Port.class))
@@ -84,7 +84,7 @@ public class PublicSignaturesTest {
   }
 
   @Test
-  void removalsAndNewAbstractMethodsAreBreakingButOtherAdditionsAreNot() {
+  void onlyRemovedSignaturesAndNewAbstractMethodsBreakTheApi() {
     SortedSet<String> released =
         new TreeSet<>(List.of("A: open to subtypes", "A: int x()", "A: to implement int x()"));
 

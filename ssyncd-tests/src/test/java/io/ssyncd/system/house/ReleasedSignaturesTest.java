@@ -21,7 +21,7 @@ class ReleasedSignaturesTest {
   private static final Pattern PACKAGE = Pattern.compile("`(io\\.ssyncd\\.[a-z.]+)`");
 
   @ParameterizedTest
-  @MethodSource("io.ssyncd.testkit.release.Releases#allVersions")
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#allVersions")
   void publicApiStaysCompatibleWithEachEarlierRelease(String release) throws Exception {
     SortedSet<String> released =
         new TreeSet<>(Files.readAllLines(ReleasedDataArchive.resource(release, "signatures.txt")));

@@ -5,10 +5,10 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -110,11 +110,11 @@ class KeepalivedExamplesTest {
    * keepalived to notice its process.
    */
   @Test
-  void keepalivedDoesNotMistakeLauncherScriptForDaemon() throws Exception {
+  void keepalivedDoesNotMistakeLauncherScriptForRunningSsyncd() throws Exception {
     Files.createDirectories(run);
     Files.writeString(run.resolve("ready"), "100\n");
     start(example(FOLLOWS_LEADER));
-    Path home = Distribution.currentBuild().home();
+    Path home = UnpackedDistribution.currentBuild().home();
     Path copy = Files.createDirectories(dir.resolve("home/bin"));
     Files.createSymbolicLink(dir.resolve("home/lib"), home.resolve("lib"));
     Files.copy(home.resolve("bin/ssyncd"), copy.resolve(NAME));

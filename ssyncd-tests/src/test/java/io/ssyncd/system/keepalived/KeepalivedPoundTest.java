@@ -51,7 +51,7 @@ class KeepalivedPoundTest {
     balancers = new VipCluster(dir, example, lines);
     balancers.start();
     DaemonMember master = balancers.awaitServingLeader();
-    master.pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
+    master.pound(VipCluster.FARM).simulateClientRequests("first-", SESSIONS);
     balancers.cluster().awaitRecordCount("http", VipCluster.FARM, SESSIONS);
     return master;
   }
@@ -78,12 +78,12 @@ class KeepalivedPoundTest {
   }
 
   @Test
-  void poundFailureMovesVipWhenVipFollowsLeader() throws Exception {
+  void poundFailureMovesVipInVipFollowsLeaderMode() throws Exception {
     assertFailoverOnDeadAndHungPound("vip-follows-leader.conf", "promotion.gate = strict");
   }
 
   @Test
-  void poundFailureMovesVipWhenLeadershipFollowsVip() throws Exception {
+  void poundFailureMovesVipInLeadershipFollowsVipMode() throws Exception {
     assertFailoverOnDeadAndHungPound("leadership-follows-vip.conf", "promotion.follow-vip = true");
   }
 

@@ -63,7 +63,7 @@ class KeepalivedTest {
     cluster = balancers.cluster();
     balancers.start();
     DaemonMember master = balancers.awaitServingLeader();
-    master.pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
+    master.pound(VipCluster.FARM).simulateClientRequests("first-", SESSIONS);
     Path table =
         balancers.network().namespaceOf(master).recentTablesDirectory().resolve(VipCluster.TABLE);
     for (int i = 1; i <= ENTRIES; i++) {
@@ -85,21 +85,21 @@ class KeepalivedTest {
     try (BalancerNetwork network = BalancerNetwork.of(1)) {
       String text = Files.readString(VipCluster.EXAMPLES.resolve(example));
       Path file = dir.resolve(example);
-      Files.writeString(file, KeepalivedExample.installHeartbeatCheckScript(text, dir));
+      Files.writeString(file, KeepalivedExample.installSsyncdAliveScriptAndUpdateConfig(text, dir));
       KeepalivedProcess.validateConfig(network.namespaces().get(0), file);
     }
   }
 
   @Test
   @Tag("long")
-  void vipMovesOnlyAfterSessionRestoreInStrictMode() throws Exception {
+  void strictPromotionGateMovesVipOnlyAfterSessionsAreRestored() throws Exception {
     runStrictGateFailovers(1);
   }
 
   @Test
   @Tag("share-7")
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
-  void vipMovesOnlyAfterSessionRestoreInRepeatedFailovers() throws Exception {
+  void vipMovesOnlyAfterSessionsAreRestoredInRepeatedFailovers() throws Exception {
     runStrictGateFailovers(20);
   }
 
@@ -191,7 +191,7 @@ class KeepalivedTest {
     moveVipTo(second);
     assertThat(balancers.awaitServingLeader()).isSameAs(second);
     assertThat(second.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
-    second.pound(VipCluster.FARM).generateTraffic("second-", SESSIONS);
+    second.pound(VipCluster.FARM).simulateClientRequests("second-", SESSIONS);
     cluster.awaitRecordCount("http", VipCluster.FARM, 2 * SESSIONS);
     long requestCount = leadershipRequestCount(first) + leadershipRequestCount(second);
     assertThat(leadershipRequestCount(second)).as("how often it asked for leadership").isPositive();

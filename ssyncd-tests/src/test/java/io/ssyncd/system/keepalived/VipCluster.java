@@ -65,7 +65,7 @@ public final class VipCluster implements AutoCloseable {
     for (String line : lines) {
       spec.addConfigLine(line);
     }
-    KeepalivedExample.configureVipTracking(spec);
+    KeepalivedExample.configureDaemonsToMonitorVip(spec);
     this.cluster = spec.build();
     for (DaemonMember member : cluster.members()) {
       keepalived.put(
@@ -108,7 +108,7 @@ public final class VipCluster implements AutoCloseable {
       http.put(
           member,
           new PoundHttpSimulator(
-              member.host(), KeepalivedExample.createJavaLinkForPoundSimulator(member)));
+              member.host(), KeepalivedExample.createUniqueJavaPathForPoundSimulator(member)));
     }
     cluster.startPounds().start();
     for (DaemonMember member : cluster.members()) {

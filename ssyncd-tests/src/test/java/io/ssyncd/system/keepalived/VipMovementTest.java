@@ -83,7 +83,7 @@ class VipMovementTest {
     balancers = new VipCluster(dir, new KeepalivedExample(text), line);
     cluster = balancers.cluster();
     balancers.start();
-    awaitStableVipHolder().pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
+    awaitStableVipHolder().pound(VipCluster.FARM).simulateClientRequests("first-", SESSIONS);
     cluster.awaitRecordCount("http", VipCluster.FARM, SESSIONS);
   }
 
@@ -226,7 +226,7 @@ class VipMovementTest {
 
   @Test
   @Tag("share-7")
-  void strictModeStandbyWarnsWhenKeepalivedOrNetworkIsDown() throws Exception {
+  void standbyWithStrictPromotionGateWarnsIfKeepalivedOrLinkIsDown() throws Exception {
     start("strict", true);
     DaemonMember standby = lowestPriorityStandby(awaitStableVipHolder());
     KeepalivedProcess keepalived = balancers.keepalived(standby);

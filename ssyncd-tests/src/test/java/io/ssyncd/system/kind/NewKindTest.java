@@ -7,8 +7,8 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -37,7 +37,8 @@ class NewKindTest {
    * class name then becomes a program argument.
    */
   private static String pluginJavaOptions() throws Exception {
-    Path lib = Distribution.currentBuild().ssyncdctlPath().resolveSibling("../lib").normalize();
+    Path lib =
+        UnpackedDistribution.currentBuild().ssyncdctlPath().resolveSibling("../lib").normalize();
     Path tests =
         Path.of(LinesDaemon.class.getProtectionDomain().getCodeSource().getLocation().toURI());
     return SMALL_FILES + " -cp " + lib + "/*:" + tests + " " + LinesDaemon.class.getName();

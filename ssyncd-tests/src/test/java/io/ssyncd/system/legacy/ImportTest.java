@@ -108,11 +108,11 @@ class ImportTest {
             .clearFarmSessions("f2")
             .putSession("f2", 0, 0, 0, "client-51", "10.0.0.1", now);
         cluster.awaitRecordCount("http", "f2", 51);
-        int hellos = legacyMaster.receivedHelloFrameCount();
+        int hellos = legacyMaster.receivedDumpRequestCount();
         legacyMaster.goOffline();
         cluster.awaitThat("a warning", () -> leader.hasWarning("import-disconnected"));
         legacyMaster.goOnline();
-        cluster.awaitThat("another hello", () -> legacyMaster.receivedHelloFrameCount() > hellos);
+        cluster.awaitThat("another hello", () -> legacyMaster.receivedDumpRequestCount() > hellos);
         legacyMaster.putSession("f2", 0, 0, 0, "client-52", "10.0.0.1", now);
         cluster.awaitRecordCount("http", "f2", 52);
         cluster.awaitThat("no warning", () -> !leader.hasWarning("import-disconnected"));
@@ -138,7 +138,7 @@ class ImportTest {
     try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1");
         BackgroundImport continuousImport =
             BackgroundImport.start(leader, legacyMaster.hostAndPort())) {
-      cluster.awaitThat("a hello", () -> legacyMaster.receivedHelloFrameCount() > 0);
+      cluster.awaitThat("a hello", () -> legacyMaster.receivedDumpRequestCount() > 0);
       long now = System.currentTimeMillis() / 1000;
       for (int i = 0; i < 100; i++) {
         legacyMaster.putSession("f4", 0, 0, 0, "client-" + i, "10.0.0.1", now);
@@ -154,7 +154,7 @@ class ImportTest {
   void killedImportCommandDoesNotBlockTheNextImport() {
     try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1")) {
       try (BackgroundImport killed = BackgroundImport.start(leader, legacyMaster.hostAndPort())) {
-        cluster.awaitThat("a hello", () -> legacyMaster.receivedHelloFrameCount() > 0);
+        cluster.awaitThat("a hello", () -> legacyMaster.receivedDumpRequestCount() > 0);
       }
       leader.runCtl("import", legacyMaster.hostAndPort()).assertSuccess();
     }
@@ -178,9 +178,9 @@ class ImportTest {
       try (BackgroundImport continuousImport =
           BackgroundImport.start(leader, legacyMaster.hostAndPort())) {
         cluster.awaitRecordCount("http", "f3", 1);
-        int hellos = legacyMaster.receivedHelloFrameCount();
+        int hellos = legacyMaster.receivedDumpRequestCount();
         legacyMaster.broadcast("GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
-        cluster.awaitThat("another hello", () -> legacyMaster.receivedHelloFrameCount() > hellos);
+        cluster.awaitThat("another hello", () -> legacyMaster.receivedDumpRequestCount() > hellos);
         assertThat(leader.readDaemonLog())
             .containsPattern("byte 0 .*empty-key")
             .containsPattern("violates .* byte \\d+");

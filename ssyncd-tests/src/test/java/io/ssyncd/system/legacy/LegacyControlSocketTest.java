@@ -95,7 +95,7 @@ class LegacyControlSocketTest {
     List<Exchange> all = new ArrayList<>();
     String text =
         new String(
-            ProtocolCaptures.readResource(ProtocolCaptures.CONTROL_PROTOCOL),
+            ProtocolCaptures.readTestVectorFile(ProtocolCaptures.CONTROL_PROTOCOL),
             StandardCharsets.UTF_8);
     for (String line : text.lines().toList()) {
       Matcher form = LINE.matcher(line);

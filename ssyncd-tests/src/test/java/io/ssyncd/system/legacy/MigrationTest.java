@@ -8,11 +8,11 @@ import io.ssyncd.system.standby.BackgroundImport;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.LegacyBackupSimulator;
 import io.ssyncd.testkit.LegacyMasterSimulator;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
@@ -144,7 +144,7 @@ class MigrationTest {
     } else if (command.startsWith("ssyncd --check")) {
       ExternalCommand.run(
               List.of(
-                  Distribution.currentBuild().ssyncdPath().toString(),
+                  UnpackedDistribution.currentBuild().ssyncdPath().toString(),
                   "--check",
                   "--config",
                   member.config().toString()))
@@ -198,7 +198,7 @@ class MigrationTest {
     runStep("2. Import from the legacy master");
     runStep("4. Write the sessions to Pound and the kernel");
     runStep("5. Move the VIP");
-    cluster.member("lb2").pound("shop").generateTraffic("since-", 30);
+    cluster.member("lb2").pound("shop").simulateClientRequests("since-", 30);
     cluster.awaitSessionCount("shop", SESSIONS + 30);
     stopImport();
     List<Runbook.Line> back = runbook.commands("7. Roll back");

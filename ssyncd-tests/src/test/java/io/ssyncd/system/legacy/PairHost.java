@@ -4,9 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.testkit.ControlCall;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.PoundSimulatorProcess;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -42,7 +42,7 @@ public final class PairHost implements AutoCloseable {
 
   private static String path() {
     return "PATH="
-        + Distribution.currentBuild().home().resolve("bin")
+        + UnpackedDistribution.currentBuild().home().resolve("bin")
         + ":"
         + System.getenv("PATH");
   }

@@ -2,9 +2,9 @@ package io.ssyncd.system.legacy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -87,7 +87,7 @@ class PairTest {
 
     ExternalCommand.Result usage =
         ExternalCommand.run(
-            List.of(Distribution.currentBuild().ssyncdPath().toString(), "-p", "9999"));
+            List.of(UnpackedDistribution.currentBuild().ssyncdPath().toString(), "-p", "9999"));
     assertThat(usage.exitCode()).isEqualTo(64);
     assertThat(usage.stderr()).contains("-p", "(-M or -B)");
 

@@ -39,9 +39,9 @@ class ChangingMembersTest {
             .members("lb1", "lb2", "lb3", "lb4")
             .addFarm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
-      spec.setMembersListedInConfigFile(name, FIRST);
+      spec.overrideMemberListInConfigOf(name, FIRST);
     }
-    return spec.setMembersListedInConfigFile("lb4", "lb4", "lb2");
+    return spec.overrideMemberListInConfigOf("lb4", "lb4", "lb2");
   }
 
   private static Optional<JsonNode> warning(DaemonMember member, String code) {
@@ -70,7 +70,7 @@ class ChangingMembersTest {
   void newNodeJoinsAndCatchesUpOnlyAfterMemberAddCommand() throws IOException {
     try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
       DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
-      leader.pound("f1").generateTraffic("client-", 1000);
+      leader.pound("f1").simulateClientRequests("client-", 1000);
       cluster.awaitSessionCount("f1", 1000);
       DaemonMember fourth = cluster.member("lb4").start();
       String text =
@@ -143,17 +143,17 @@ class ChangingMembersTest {
   void replacingAMemberUnderLoadLosesNoAcknowledgedSessions() {
     try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
       DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
-      leader.pound("f1").generateTraffic("before-", 500);
+      leader.pound("f1").simulateClientRequests("before-", 500);
       cluster.awaitSessionCount("f1", 500);
       DaemonMember dead = cluster.followers().get(0);
       dead.kill();
-      leader.pound("f1").generateTraffic("dead-", 500);
+      leader.pound("f1").simulateClientRequests("dead-", 500);
       leader.runCtl("member", "remove", dead.name()).assertSuccess();
-      leader.pound("f1").generateTraffic("removed-", 500);
+      leader.pound("f1").simulateClientRequests("removed-", 500);
       dead.deleteDataDirectory();
       leader.runCtl("member", "add", dead.name(), dead.address()).assertSuccess();
       dead.start();
-      leader.pound("f1").generateTraffic("added-", 500);
+      leader.pound("f1").simulateClientRequests("added-", 500);
       cluster.awaitSessionCount("f1", 2000);
       cluster.awaitThat(
           "it votes again", () -> voters(leader).equals(List.of("lb1", "lb2", "lb3")));
@@ -161,7 +161,7 @@ class ChangingMembersTest {
       // Verify that the replaced member votes: it must form a quorum with the leader after the
       // other follower is killed.
       cluster.followers().stream().filter(one -> !one.equals(dead)).forEach(DaemonMember::kill);
-      leader.pound("f1").generateTraffic("with-it-", 100);
+      leader.pound("f1").simulateClientRequests("with-it-", 100);
       cluster.awaitSessionCount("f1", 2100);
     }
   }
@@ -170,7 +170,7 @@ class ChangingMembersTest {
   void removesRunningLeaderAndRejectsInvalidMembershipChanges() {
     try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
       DaemonMember oldLeader = cluster.startPounds().start(FIRST).awaitLeader();
-      oldLeader.pound("f1").generateTraffic("client-", 300);
+      oldLeader.pound("f1").simulateClientRequests("client-", 300);
       cluster.awaitSessionCount("f1", 300);
       DaemonMember queried = cluster.followers().get(0);
       assertInvalidUsageIsRejected(queried, cluster.member("lb4"));
@@ -196,7 +196,7 @@ class ChangingMembersTest {
       final String term = queried.status().orElseThrow().path("term").asText();
       oldLeader.kill();
       DaemonMember successor = cluster.awaitLeader();
-      successor.pound("f1").generateTraffic("after-", 100);
+      successor.pound("f1").simulateClientRequests("after-", 100);
       cluster.awaitSessionCount("f1", 400);
       assertThat(queried.status().orElseThrow().path("term").asText()).isEqualTo(term);
       assertThat(successor.hasWarning("two-nodes")).isTrue();

@@ -30,7 +30,7 @@ class LostMajorityTest {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").generateTraffic("before-", 100);
+      leader.pound("f1").simulateClientRequests("before-", 100);
       cluster.awaitSessionCount("f1", 100);
       List<DaemonMember> followers = cluster.followers();
 
@@ -49,7 +49,7 @@ class LostMajorityTest {
         assertThat(leader.runCtl("health").exitCode()).isEqualTo(2);
         JsonNode status = leader.status().orElseThrow();
         assertThat(status.path("warnings").findValuesAsText("code")).contains("no-quorum");
-        leader.pound("f1").generateTraffic("meanwhile-", 50);
+        leader.pound("f1").simulateClientRequests("meanwhile-", 50);
         var written = supplyAsync(() -> leader.runCtl("write", "http"));
         assertThat(leader.runCtl("digest").exitCode())
             .as("a comparison has no barrier")

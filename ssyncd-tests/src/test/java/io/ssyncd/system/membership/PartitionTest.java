@@ -121,8 +121,8 @@ class PartitionTest {
         (System.nanoTime() - cut) / 1_000_000);
     cluster.awaitThat(
         "it says that it has no quorum", () -> leader.runCtl("status").exitCode() == 2);
-    clients.stop(leader);
-    leader.pound("f1").generateTraffic("alone-", SOME);
+    clients.stopTrafficTo(leader);
+    leader.pound("f1").simulateClientRequests("alone-", SOME);
     DaemonMember successor = awaitSuccessor();
     assertThat(acknowledged.countKeysWithPrefix("alone-")).isZero();
 

@@ -35,7 +35,7 @@ class QuorumTest {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").generateTraffic("client-", 100);
+      leader.pound("f1").simulateClientRequests("client-", 100);
       cluster.awaitSessionCount("f1", 100);
       List<String> sessions = leader.pound("f1").sessions();
       DaemonMember survivor = cluster.followers().get(0);

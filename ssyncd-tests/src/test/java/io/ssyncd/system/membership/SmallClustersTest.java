@@ -34,7 +34,7 @@ class SmallClustersTest {
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       assertThat(leader.hasWarning("two-nodes")).isTrue();
-      leader.pound("f1").generateTraffic("client-", 100);
+      leader.pound("f1").simulateClientRequests("client-", 100);
       cluster.awaitSessionCount("f1", 100);
       final List<String> sessions = leader.pound("f1").sessions();
       cluster.awaitThat("two nodes are healthy", () -> leader.runCtl("status").exitCode() == 0);
@@ -76,7 +76,7 @@ class SmallClustersTest {
           JSON.readTree(leader.runCtl("-o", "json", "members").assertSuccess().stdout());
       assertThat(members.path("members").path(2).path("witness").asBoolean()).isTrue();
       assertThat(witness.runCtl("switch", "backup").exitCode()).isZero();
-      leader.pound("f1").generateTraffic("client-", 50);
+      leader.pound("f1").simulateClientRequests("client-", 50);
       cluster.awaitSessionCount("f1", 50);
 
       leader.kill();

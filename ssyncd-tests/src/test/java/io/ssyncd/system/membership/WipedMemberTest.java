@@ -43,7 +43,7 @@ class WipedMemberTest {
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       for (int held = 20_000; held <= SESSIONS; held += 20_000) {
-        leader.pound("f1").generateTraffic("upto-" + held + "-", 20_000);
+        leader.pound("f1").simulateClientRequests("upto-" + held + "-", 20_000);
         cluster.awaitSessionCount("f1", held);
       }
       DaemonMember emptied = cluster.followers().get(0);
@@ -81,7 +81,7 @@ class WipedMemberTest {
             .addFarm("f1", Farms.ONE_SERVICE)
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").generateTraffic("client-", SOME);
+      leader.pound("f1").simulateClientRequests("client-", SOME);
       cluster.awaitSessionCount("f1", SOME);
       DaemonMember damaged = cluster.followers().get(0);
       damaged.kill();
@@ -95,7 +95,7 @@ class WipedMemberTest {
       ExternalCommand.run(List.of(recoveryCommand.split(" "))).assertSuccess();
       damaged.start();
       cluster.awaitSessionCount("f1", SOME);
-      leader.pound("f1").generateTraffic("after-", SOME);
+      leader.pound("f1").simulateClientRequests("after-", SOME);
       cluster.awaitSessionCount("f1", 2 * SOME);
       assertThat(leader.runCtl("digest").exitCode()).isZero();
     }
@@ -113,7 +113,7 @@ class WipedMemberTest {
             .addFarm("f1", Farms.ONE_SERVICE)
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").generateTraffic("client-", SOME);
+      leader.pound("f1").simulateClientRequests("client-", SOME);
       cluster.awaitSessionCount("f1", SOME);
       DaemonMember emptied = cluster.followers().get(0);
       emptied.kill();
@@ -122,7 +122,7 @@ class WipedMemberTest {
       cluster.awaitSessionCount("f1", SOME);
 
       cluster.followers().stream().filter(one -> one != emptied).forEach(DaemonMember::kill);
-      leader.pound("f1").generateTraffic("with-it-", SOME);
+      leader.pound("f1").simulateClientRequests("with-it-", SOME);
       cluster.awaitSessionCount("f1", 2 * SOME);
     }
   }

@@ -71,7 +71,7 @@ class NftFarmTest {
    * The control experiment for this class: without ssyncd, nothing keeps clients on their backends.
    */
   @Test
-  void failoverMovesClientsToOtherBackendsIfSsyncdIsNotRunning() throws Exception {
+  void clientsLoseTheirBackendOnFailoverWithoutSsyncd() throws Exception {
     NetworkNamespace first = network.namespaces().get(0);
     NetworkNamespace second = network.namespaces().get(1);
     L4Farm.loadNftRules(first, NftExample.RULES);
@@ -261,6 +261,6 @@ class NftFarmTest {
   private Map<String, String> requestFromAllClients() throws IOException {
     List<String> shuffled = new ArrayList<>(clients);
     Collections.shuffle(shuffled, random);
-    return farm.queryBackendOfEachClient(shuffled);
+    return farm.connectEachClientAndReturnBackends(shuffled);
   }
 }

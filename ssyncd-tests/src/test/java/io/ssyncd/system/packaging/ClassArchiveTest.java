@@ -3,7 +3,7 @@ package io.ssyncd.system.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -30,7 +30,9 @@ class ClassArchiveTest {
   @BeforeEach
   void install() throws Exception {
     home = dir.resolve("installed");
-    run(List.of("cp", "-r", Distribution.currentBuild().home().toString(), home.toString()), 0);
+    run(
+        List.of("cp", "-r", UnpackedDistribution.currentBuild().home().toString(), home.toString()),
+        0);
   }
 
   @Test

@@ -1,7 +1,7 @@
 package io.ssyncd.system.packaging;
 
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -18,7 +18,7 @@ import java.util.zip.GZIPInputStream;
  */
 record DebianPackage(Path file) {
   static DebianPackage fromCurrentBuild(String name) throws IOException {
-    Path target = Distribution.currentBuild().home().getParent();
+    Path target = UnpackedDistribution.currentBuild().home().getParent();
     try (Stream<Path> files = Files.list(target)) {
       return files
           .filter(file -> file.getFileName().toString().matches(name + "_.*_all\\.deb"))

@@ -9,9 +9,9 @@ import io.ssyncd.pound.standin.PoundCfgException;
 import io.ssyncd.pound.standin.PoundCfgWriter;
 import io.ssyncd.system.Runbook;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -127,7 +127,7 @@ final class PackagedCluster implements AutoCloseable {
     } else if (step.startsWith("From /opt")) {
       DebianHost old = host("lb2");
       old.run("systemctl disable --now ssyncd && apt-get remove ssyncd").assertSuccess();
-      copy(Distribution.currentBuild().home(), old.path("/opt/ssyncd"));
+      copy(UnpackedDistribution.currentBuild().home(), old.path("/opt/ssyncd"));
       Files.writeString(old.path("/opt/ssyncd/lib/archive.sh"), "exit\n");
       copy(UNIT, old.path("/etc/systemd/system/ssyncd.service"));
       old.run("systemctl enable --now ssyncd").assertSuccess();
@@ -142,7 +142,8 @@ final class PackagedCluster implements AutoCloseable {
     Path jar;
     try (var jars =
         Files.newDirectoryStream(
-            Distribution.currentBuild().home().resolve("lib"), "ssyncd-pound-simulator-*")) {
+            UnpackedDistribution.currentBuild().home().resolve("lib"),
+            "ssyncd-pound-simulator-*")) {
       jar = jars.iterator().next();
     }
     // Run the Pound simulator from a copy of its jar, because an upgrade replaces the packaged jar.
@@ -177,7 +178,7 @@ final class PackagedCluster implements AutoCloseable {
     if (line.host().equals("all")) {
       hosts.keySet().forEach(name -> runCommand(new Runbook.Line(name, command)));
     } else if (line.host().equals("ca")) {
-      String path = ca + ":" + Distribution.currentBuild().home().resolve("bin") + ":$PATH";
+      String path = ca + ":" + UnpackedDistribution.currentBuild().home().resolve("bin") + ":$PATH";
       ExternalCommand.run(ca, List.of("sh", "-c", "PATH=" + path + "; " + command)).assertSuccess();
     } else if (command.equals(FAILURE)) {
       killLeaderAndAwaitFailover(line);

@@ -3,8 +3,8 @@ package io.ssyncd.system.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -45,7 +45,7 @@ class UnitSystemCallsTest {
   }
 
   private static List<String> values(String key) throws IOException {
-    Path unit = Distribution.currentBuild().home().resolve("deploy/systemd/ssyncd.service");
+    Path unit = UnpackedDistribution.currentBuild().home().resolve("deploy/systemd/ssyncd.service");
     return Files.readAllLines(unit).stream()
         .filter(line -> line.startsWith(key))
         .map(line -> line.substring(key.length()))

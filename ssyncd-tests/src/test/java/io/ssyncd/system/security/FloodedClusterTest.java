@@ -54,14 +54,14 @@ class FloodedClusterTest {
     }
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").generateTraffic("client-", SESSIONS);
+      leader.pound("f1").simulateClientRequests("client-", SESSIONS);
       cluster.awaitSessionCount("f1", SESSIONS);
       DaemonMember restarted = cluster.followers().get(0);
       try (ConnectionFlood flood =
           ConnectionFlood.start(cluster.members(), ELSEWHERE, tls ? TLS : PLAIN)) {
         cluster.awaitThat("the flood is there", () -> flood.connectionCount() > 1000);
         restarted.kill();
-        leader.pound("f1").generateTraffic("meanwhile-", SESSIONS);
+        leader.pound("f1").simulateClientRequests("meanwhile-", SESSIONS);
 
         long began = System.nanoTime();
         restarted.start();

@@ -7,8 +7,8 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,7 +35,7 @@ class KeyFileTest {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").generateTraffic("client-", SESSIONS);
+      leader.pound("f1").simulateClientRequests("client-", SESSIONS);
       cluster.awaitSessionCount("f1", SESSIONS);
 
       List<DaemonMember> order = new ArrayList<>(cluster.followers());
@@ -52,7 +52,7 @@ class KeyFileTest {
 
       DaemonMember next = cluster.awaitLeader();
       cluster.awaitSessionCount("f1", SESSIONS);
-      next.pound("f1").generateTraffic("after-", SESSIONS);
+      next.pound("f1").simulateClientRequests("after-", SESSIONS);
       cluster.awaitSessionCount("f1", 2 * SESSIONS);
 
       Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
@@ -73,7 +73,7 @@ class KeyFileTest {
   private static ExternalCommand.Result checkConfig(DaemonMember member) {
     return ExternalCommand.run(
         List.of(
-            Distribution.currentBuild().ssyncdPath().toString(),
+            UnpackedDistribution.currentBuild().ssyncdPath().toString(),
             "--check",
             "--config",
             member.config().toString()));

@@ -8,8 +8,8 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,10 +36,10 @@ class TlsMembersTest {
         ClusterSpec.inDirectory(dir)
             .enableTls()
             .members("lb1", "lb2", "lb3", "lb4")
-            .setMembersListedInConfigFile("lb4", "lb4", "lb2")
+            .overrideMemberListInConfigOf("lb4", "lb4", "lb2")
             .addFarm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
-      spec.setMembersListedInConfigFile(name, FIRST);
+      spec.overrideMemberListInConfigOf(name, FIRST);
     }
     try (DaemonCluster cluster = spec.build()) {
       for (String end : List.of(".crt", ".key")) {
@@ -48,7 +48,7 @@ class TlsMembersTest {
         Files.delete(dir.resolve("tls/lb4" + end));
       }
       DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
-      leader.pound("f1").generateTraffic("client-", SESSIONS);
+      leader.pound("f1").simulateClientRequests("client-", SESSIONS);
       cluster.awaitSessionCount("f1", SESSIONS);
 
       DaemonMember fourth = cluster.member("lb4");
@@ -67,7 +67,7 @@ class TlsMembersTest {
       leader.runCtl("member", "add", dead.name(), dead.address()).assertSuccess();
       dead.start();
       cluster.awaitThat("four vote again", () -> countReachableVoters(leader) == 4);
-      leader.pound("f1").generateTraffic("after-", 100);
+      leader.pound("f1").simulateClientRequests("after-", 100);
       cluster.awaitSessionCount("f1", SESSIONS + 100);
       assertThat(leader.runCtl("digest").exitCode()).isZero();
     }
@@ -89,7 +89,7 @@ class TlsMembersTest {
     Path made = dir.resolve("made-for-" + member.name());
     ExternalCommand.run(
             List.of(
-                Distribution.currentBuild().ssyncdPath().toString(),
+                UnpackedDistribution.currentBuild().ssyncdPath().toString(),
                 "tls",
                 "member",
                 member.name(),

@@ -8,9 +8,9 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -39,7 +39,7 @@ class TlsTest {
     try (DaemonCluster cluster = spec().addFarm("f1", Farms.ONE_SERVICE).build()) {
       cluster.startPounds().start();
       DaemonMember leader = cluster.awaitLeader();
-      leader.pound("f1").generateTraffic("client-", SESSIONS);
+      leader.pound("f1").simulateClientRequests("client-", SESSIONS);
       cluster.awaitSessionCount("f1", SESSIONS);
       assertThat(leader.runCtl("health").exitCode()).isZero();
       List<String> before = leader.pound("f1").sessions();
@@ -171,7 +171,8 @@ class TlsTest {
 
   private static ExternalCommand.Result runTlsCommand(String... arguments) {
     List<String> command =
-        new ArrayList<>(List.of(Distribution.currentBuild().ssyncdPath().toString(), "tls"));
+        new ArrayList<>(
+            List.of(UnpackedDistribution.currentBuild().ssyncdPath().toString(), "tls"));
     command.addAll(List.of(arguments));
     return ExternalCommand.run(command);
   }

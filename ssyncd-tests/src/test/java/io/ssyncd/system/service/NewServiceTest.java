@@ -4,7 +4,7 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -26,7 +26,8 @@ class NewServiceTest {
    * class name then becomes a program argument.
    */
   private static String pluginJavaOptions() throws Exception {
-    Path lib = Distribution.currentBuild().ssyncdctlPath().resolveSibling("../lib").normalize();
+    Path lib =
+        UnpackedDistribution.currentBuild().ssyncdctlPath().resolveSibling("../lib").normalize();
     Path tests =
         Path.of(NamesDaemon.class.getProtectionDomain().getCodeSource().getLocation().toURI());
     return "-cp " + lib + "/*:" + tests + " " + NamesDaemon.class.getName();

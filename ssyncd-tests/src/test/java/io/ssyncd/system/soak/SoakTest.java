@@ -73,7 +73,7 @@ class SoakTest {
 
   @Test
   @Timeout(value = 5, unit = TimeUnit.HOURS)
-  void randomFaultsCauseNoDataLossCommitStallOrResourceLeak() {
+  void survivesRandomFaultsWithoutDataLossStallsOrLeaks() {
     log.info("-Dssyncd.seed={} -Dssyncd.soak.minutes={}", SEED, LENGTH.toMinutes());
     cluster =
         ClusterSpec.inDirectory(dir)

@@ -1,7 +1,7 @@
 package io.ssyncd.system.standby;
 
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -37,7 +37,7 @@ public final class BackgroundImport implements AutoCloseable {
 
   public static BackgroundImport start(DaemonMember on, String master) {
     List<String> command = new ArrayList<>(on.host().commandPrefix());
-    command.add(Distribution.currentBuild().ssyncdctlPath().toString());
+    command.add(UnpackedDistribution.currentBuild().ssyncdctlPath().toString());
     command.addAll(
         List.of("--socket", on.controlSocket().toString(), "import", master, "--follow"));
     try {

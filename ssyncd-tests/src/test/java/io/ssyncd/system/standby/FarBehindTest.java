@@ -59,7 +59,7 @@ class FarBehindTest {
             .addFarm("f1", Farms.LONG_TTL)
             .build();
     leader = cluster.startPounds().start().awaitLeader();
-    leader.pound("f1").generateTraffic("before-", BEFORE);
+    leader.pound("f1").simulateClientRequests("before-", BEFORE);
     cluster.awaitSessionCount("f1", BEFORE);
     held = BEFORE;
     laggingMember = cluster.followers().get(0);
@@ -78,7 +78,7 @@ class FarBehindTest {
    * logs. The caller polls until they have.
    */
   private boolean addTrafficAndCheckLogsCompacted() {
-    leader.pound("f1").generateTraffic("upto-" + held + "-", AT_ONCE);
+    leader.pound("f1").simulateClientRequests("upto-" + held + "-", AT_ONCE);
     held += AT_ONCE;
     cluster.awaitSessionCount("f1", held);
     return cluster.runningMembers().stream()
@@ -122,7 +122,7 @@ class FarBehindTest {
     cluster.awaitSessionCount("f1", held);
     assertThat(leader.runCtl("digest").exitCode()).isZero();
     assertThat(newestSnapshotIndex(laggingMember)).as("it was sent a snapshot").isPresent();
-    leader.pound("f1").generateTraffic("after-" + held + "-", 100);
+    leader.pound("f1").simulateClientRequests("after-" + held + "-", 100);
     held += 100;
     cluster.awaitSessionCount("f1", held);
   }

@@ -46,7 +46,7 @@ class FollowerTest {
     int before = leader.pound("f1").sessions().size();
     follower.kill();
 
-    leader.pound("f1").generateTraffic("while-down-", SESSIONS);
+    leader.pound("f1").simulateClientRequests("while-down-", SESSIONS);
     cluster.awaitSessionCount("f1", before + SESSIONS);
     cluster.awaitThat(
         "status says that a member is away", () -> leader.runCtl("status").exitCode() == 1);
@@ -60,7 +60,7 @@ class FollowerTest {
   void restartedFollowerKeepsItsState() {
     DaemonMember follower = cluster.followers().get(1);
     int held = leader.pound("f1").sessions().size();
-    leader.pound("f1").generateTraffic("restart-", 100);
+    leader.pound("f1").simulateClientRequests("restart-", 100);
     cluster.awaitSessionCount("f1", held + 100);
     JsonNode before = cluster.awaitConvergence();
 
@@ -77,7 +77,7 @@ class FollowerTest {
   @Test
   void writeCommandRestoresAllSessionsToFollowerPound() {
     DaemonMember follower = cluster.followers().get(0);
-    leader.pound("f1").generateTraffic("write-", 500);
+    leader.pound("f1").simulateClientRequests("write-", 500);
     int all = leader.pound("f1").sessions().size();
     cluster.awaitSessionCount("f1", all);
 

@@ -34,7 +34,7 @@ class PoundStandbySyncSystemTest {
   }
 
   @Test
-  void followersWriteReplicatedSessionsToPoundAndShareTheirOwn() {
+  void followersWriteSessionsToPoundAndReplicateLocallyCreatedOnes() {
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
             .addFarm("f1", Farms.LONG_TTL)
@@ -44,13 +44,13 @@ class PoundStandbySyncSystemTest {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       DaemonMember idle = cluster.followers().get(0);
       DaemonMember followerWithTraffic = cluster.followers().get(1);
-      leader.pound("f1").generateTraffic("first-", FIRST);
+      leader.pound("f1").simulateClientRequests("first-", FIRST);
       cluster.awaitThat("an idle Pound has them", () -> idle.pound("f1").sessionCount() >= FIRST);
       cluster.awaitThat(
           "the other one as well", () -> followerWithTraffic.pound("f1").sessionCount() >= FIRST);
 
-      followerWithTraffic.pound("f1").generateTraffic("astray-", FOLLOWER_SESSIONS);
-      leader.pound("f1").generateTraffic("more-", MORE);
+      followerWithTraffic.pound("f1").simulateClientRequests("astray-", FOLLOWER_SESSIONS);
+      leader.pound("f1").simulateClientRequests("more-", MORE);
       int all = FIRST + FOLLOWER_SESSIONS + MORE;
       cluster.awaitSessionCount("f1", all);
       for (DaemonMember member : cluster.members()) {
@@ -79,7 +79,7 @@ class PoundStandbySyncSystemTest {
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.LONG_TTL).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       DaemonMember idle = cluster.followers().get(0);
-      leader.pound("f1").generateTraffic("first-", FIRST);
+      leader.pound("f1").simulateClientRequests("first-", FIRST);
       cluster.awaitSessionCount("f1", FIRST);
       cluster.awaitThat("an idle Pound has them", () -> idle.pound("f1").sessionCount() >= FIRST);
       cluster.awaitThat(
@@ -91,7 +91,7 @@ class PoundStandbySyncSystemTest {
       cluster.awaitThat(
           "that is known", () -> standbySyncStatus(idle).path("lagEntries").asInt(-1) == 0);
       long writes = standbySyncStatus(idle).path("writes").asLong();
-      leader.pound("f1").generateTraffic("more-", 1);
+      leader.pound("f1").simulateClientRequests("more-", 1);
       cluster.awaitThat("the next is written", () -> idle.pound("f1").sessionCount() > FIRST);
       assertThat(standbySyncStatus(idle).path("writes").asLong())
           .as("no endless writes")

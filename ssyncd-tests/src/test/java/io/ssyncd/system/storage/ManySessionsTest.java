@@ -41,7 +41,7 @@ class ManySessionsTest {
             .build()) {
       DaemonMember node = cluster.startPounds().start().awaitLeader();
       for (int held = STEP; held <= SESSIONS; held += STEP) {
-        node.pound("f1").generateTraffic("upto-" + held + "-", STEP);
+        node.pound("f1").simulateClientRequests("upto-" + held + "-", STEP);
         cluster.awaitSessionCount("f1", held);
       }
       log.info("{} sessions: {} MB resident", SESSIONS, node.daemon().residentKb() / 1000);

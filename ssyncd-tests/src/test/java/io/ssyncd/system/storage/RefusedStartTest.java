@@ -7,8 +7,8 @@ import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.DaemonProcess;
-import io.ssyncd.testkit.Distribution;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -58,7 +58,7 @@ class RefusedStartTest {
     ExternalCommand.Result check =
         ExternalCommand.run(
             List.of(
-                Distribution.currentBuild().ssyncdPath().toString(),
+                UnpackedDistribution.currentBuild().ssyncdPath().toString(),
                 "--check",
                 "--config",
                 member.config().toString()));
@@ -83,7 +83,7 @@ class RefusedStartTest {
   }
 
   @Test
-  void unavailableListenAddressExitsWithTemporaryFailure() {
+  void daemonExitsWithTempfailIfListenAddressIsUnavailable() {
     for (String host : List.of("192.0.2.1", "no-such-host.invalid")) {
       DaemonMember member = singleMember(spec());
       member.replaceInConfigFile(member.host().address(), host);
@@ -113,7 +113,7 @@ class RefusedStartTest {
   }
 
   @Test
-  void readErrorInDataDirectoryExitsWithTemporaryFailure() throws IOException {
+  void daemonExitsWithTempfailOnDataDirectoryReadError() throws IOException {
     DaemonMember member = singleMember(spec());
     Files.createDirectories(member.dataDirectory());
     // Reading /proc/self/mem from offset 0 always fails with an I/O error.
@@ -132,7 +132,7 @@ class RefusedStartTest {
         "cluster.key-file = \"%s\"",
         "cluster.tls { enabled = true, certificate = \"%1$s\", key = \"%1$s\", ca = \"%1$s\" }"
       })
-  void readErrorInIncludeOrKeyFileExitsWithTemporaryFailure(String line) throws IOException {
+  void daemonExitsWithTempfailOnIncludeOrKeyFileReadError(String line) throws IOException {
     Path file = Files.createSymbolicLink(dir.resolve("unreadable.conf"), Path.of("/proc/self/mem"));
     DaemonMember member = singleMember(spec().addConfigLine(line.formatted(file)));
 
@@ -141,7 +141,7 @@ class RefusedStartTest {
   }
 
   @Test
-  void readErrorInConfigurationFileExitsWithTemporaryFailure() throws IOException {
+  void daemonExitsWithTempfailOnConfigurationFileReadError() throws IOException {
     Path config = Files.createSymbolicLink(dir.resolve("ssyncd.conf"), Path.of("/proc/self/mem"));
 
     assertThat(startAndAwaitExit(config, dir.resolve("output"))).isEqualTo(TRY_AGAIN);
@@ -167,7 +167,7 @@ class RefusedStartTest {
   }
 
   @Test
-  void controlSocketInUseExitsWithTemporaryFailure() throws IOException {
+  void daemonExitsWithTempfailIfControlSocketIsInUse() throws IOException {
     DaemonMember member = singleMember(spec());
     Files.createDirectories(member.controlSocket().getParent());
     try (ServerSocketChannel other = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {

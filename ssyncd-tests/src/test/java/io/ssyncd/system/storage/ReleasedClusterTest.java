@@ -15,10 +15,10 @@ import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.release.EarlierReleases;
 import io.ssyncd.testkit.release.Feature;
 import io.ssyncd.testkit.release.RecordStore;
 import io.ssyncd.testkit.release.ReleaseTestbed;
-import io.ssyncd.testkit.release.Releases;
 import io.ssyncd.testkit.release.TestbedRequests;
 import io.ssyncd.testkit.release.TreeListing;
 import java.io.IOException;
@@ -62,7 +62,7 @@ class ReleasedClusterTest {
   @Test
   void loadsDataDirectoryAndSnapshotFileWrittenByTheFirstRelease() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "network namespaces require root");
-    ReleasedDataArchive released = ReleasedDataArchive.unpack(Releases.FIRST, dir);
+    ReleasedDataArchive released = ReleasedDataArchive.unpack(EarlierReleases.FIRST, dir);
     JsonNode held = released.expected().path("sessions");
     try (NetworkNamespace network = NetworkNamespace.create();
         DaemonCluster cluster = firstReleaseCluster(network, released)) {
@@ -70,7 +70,7 @@ class ReleasedClusterTest {
 
       assertThat(cluster.awaitConvergence().path("sessions")).isEqualTo(held);
       leader.runCtl("digest").assertSuccess();
-      leader.pound("extra").generateTraffic("today-", 10);
+      leader.pound("extra").simulateClientRequests("today-", 10);
       cluster.awaitSessionCount("extra", 10);
 
       leader.runCtl("snapshot", "restore", released.savedTable().toString()).assertSuccess();
@@ -80,7 +80,7 @@ class ReleasedClusterTest {
   }
 
   @ParameterizedTest
-  @MethodSource("io.ssyncd.testkit.release.Releases#releasesWithRecordedData")
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesWithBaselineData")
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
   void currentBuildServesAllDataStoredByAnEarlierRelease(String release) throws Exception {
     for (Feature feature : Feature.values()) {
@@ -148,7 +148,7 @@ class ReleasedClusterTest {
   private static void assertWrittenToPoundAndKernel(
       ReleaseTestbed testbed, DaemonMember leader, JsonNode expected) {
     for (RecordStore store : testbed.recordStores()) {
-      assertThat(store.readLocalRecords(leader))
+      assertThat(store.readRecordsFromPoundOrKernel(leader))
           .as("%s records that the leader %s wrote", store.recordKind(), leader.name())
           .containsExactlyInAnyOrderElementsOf(
               ofKind(expected, store).stream().map(store::formatRecord).toList());

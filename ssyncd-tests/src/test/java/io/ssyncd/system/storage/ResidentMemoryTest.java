@@ -33,7 +33,7 @@ class ResidentMemoryTest {
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "")
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      leader.pound("f1").generateTraffic("client-", SESSIONS);
+      leader.pound("f1").simulateClientRequests("client-", SESSIONS);
       cluster.awaitSessionCount("f1", SESSIONS);
       DaemonMember follower = cluster.followers().get(0);
       follower.runCtl("write", "http").assertSuccess();

@@ -52,7 +52,7 @@ class SnapshotKillsTest {
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     for (int held = 10_000; held <= SESSIONS; held += 10_000) {
-      leader.pound("f1").generateTraffic("upto-" + held + "-", 10_000);
+      leader.pound("f1").simulateClientRequests("upto-" + held + "-", 10_000);
       cluster.awaitSessionCount("f1", held);
     }
   }

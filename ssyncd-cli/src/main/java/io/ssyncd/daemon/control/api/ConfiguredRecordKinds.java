@@ -51,7 +51,7 @@ public final class ConfiguredRecordKinds {
         : null;
   }
 
-  public Feed parseFarmOrRecordKind(ObjectNode request) {
+  public Feed parseFarmOrKernelRecordKind(ObjectNode request) {
     Kind kind = parseKind(request);
     return new Feed(kind, kind.isProxy() ? request.path("scope").asText() : Feed.ALL_TABLES);
   }

@@ -79,8 +79,8 @@ public enum ControlAccessRole {
    * always get the main socket, because it gives them full access and the other sockets could be
    * stale.
    */
-  public static Path mostPrivilegedSocket(Path mainSocket) {
-    return isRootOrSocketOwner(mainSocket)
+  public static Path mostPrivilegedAccessibleSocket(Path mainSocket) {
+    return isCurrentUserRootOrSocketOwner(mainSocket)
         ? mainSocket
         : List.of(SECRETS, GROUP, VIEWERS).stream()
             .map(role -> role.socketPath(mainSocket))
@@ -89,7 +89,7 @@ public enum ControlAccessRole {
             .orElse(mainSocket);
   }
 
-  private static boolean isRootOrSocketOwner(Path mainSocket) {
+  private static boolean isCurrentUserRootOrSocketOwner(Path mainSocket) {
     try {
       Object user = Files.getAttribute(Path.of("/proc/self"), "unix:uid");
       return user.equals(0) || user.equals(Files.getAttribute(mainSocket, "unix:uid"));

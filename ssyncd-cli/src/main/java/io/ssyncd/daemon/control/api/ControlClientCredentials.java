@@ -88,9 +88,9 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
    * @throws NotPermittedException if the cluster holds secret keys that this client may not see
    */
   public void requirePermissionToAddSessions(SyncNode node) throws NotPermittedException {
-    if (SecretRedactor.createAlwaysHidingSecretKeys(
+    if (SecretRedactor.createRedactorThatNeverRevealsKeys(
             node::isSecret, RecordJsonConverter.forNode(node), this)
-        .hasSecretKeysThatClientMayNotSee(node.table())) {
+        .stateHasKeyForbiddenToClient(node.table())) {
       throw new NotPermittedException(
           "some session keys in this cluster may be passwords, so only "
               + SECRET_READERS_TEXT

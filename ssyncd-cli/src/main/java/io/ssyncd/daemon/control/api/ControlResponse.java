@@ -27,7 +27,7 @@ public interface ControlResponse {
    * @param onEviction called once, on another thread, to end the stream; must make the response
    *     finish
    */
-  default void markAsEvictableStream(Runnable onEviction) {}
+  default void allowEvictionAtConnectionLimit(Runnable onEviction) {}
 
   /**
    * Sends one item of a streamed response, such as a session. Items are buffered until {@link
@@ -54,7 +54,7 @@ public interface ControlResponse {
    *
    * @throws IOException if the connection is broken
    */
-  default boolean isStopRequested() throws IOException {
+  default boolean hasClientAskedToStopStreaming() throws IOException {
     return false;
   }
 

@@ -37,8 +37,8 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
   /** Returns the record's value fields as JSON, without the key. */
   ObjectNode valuesToJson(SessionRecord record) {
     EndpointFactory kind = kinds.endpointFactoryFor(record.key().kind());
-    ObjectNode item = putFields(backendFields(record), JSON.objectNode());
-    return kind == null ? item : putFields(kind.valuesOf(record), item);
+    ObjectNode item = copyFieldsToJson(backendFields(record), JSON.objectNode());
+    return kind == null ? item : copyFieldsToJson(kind.valuesOf(record), item);
   }
 
   /**
@@ -47,8 +47,8 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
    */
   ObjectNode keyToJson(SessionKey key) {
     ObjectNode item = JSON.objectNode().put("kind", key.kind().word());
-    putFields(poundServiceFields(key), item.put("scope", key.scopeName()));
-    putFields(recordIdentifierFields(key), item);
+    copyFieldsToJson(poundServiceFields(key), item.put("scope", key.scopeName()));
+    copyFieldsToJson(recordIdentifierFields(key), item);
     return item.has("key") ? item.put("name", keyAlias(key)) : item;
   }
 
@@ -76,14 +76,14 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
    */
   public Fields poundServiceFields(SessionKey key) {
     Fields localFields = localConfigLookup.part(key);
-    return localFields.isEmpty() ? serviceFieldsFromReplicatedState(key) : localFields;
+    return localFields.isEmpty() ? poundServiceFieldsFromReplicatedKey(key) : localFields;
   }
 
   /**
    * Returns the JSON fields that identify the record's Pound listener and service. The values come
    * from the replicated key, without a lookup in this host's pound.cfg.
    */
-  public Fields serviceFieldsFromReplicatedState(SessionKey key) {
+  public Fields poundServiceFieldsFromReplicatedKey(SessionKey key) {
     EndpointFactory kind = kinds.endpointFactoryFor(key.kind());
     return kind == null ? Fields.NONE : kind.partOf(key);
   }
@@ -95,19 +95,19 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
    */
   public Fields backendFields(SessionRecord record) {
     Fields localFields = localConfigLookup.target(record);
-    return localFields.isEmpty() ? backendFieldsFromReplicatedState(record) : localFields;
+    return localFields.isEmpty() ? backendFieldsFromReplicatedRecord(record) : localFields;
   }
 
   /**
    * Returns the JSON fields that identify the record's backend. The values come from the replicated
    * record, without a lookup in this host's pound.cfg.
    */
-  public Fields backendFieldsFromReplicatedState(SessionRecord record) {
+  public Fields backendFieldsFromReplicatedRecord(SessionRecord record) {
     EndpointFactory kind = kinds.endpointFactoryFor(record.key().kind());
     return kind == null ? Fields.NONE : kind.targetOf(record);
   }
 
-  public static ObjectNode putFields(Fields fields, ObjectNode item) {
+  public static ObjectNode copyFieldsToJson(Fields fields, ObjectNode item) {
     fields.forEach((name, value) -> putField(name, value, item));
     return item;
   }

@@ -97,7 +97,7 @@ public final class SecretRedactor {
    * Creates a redactor that never outputs secret keys, even to a client that is authorized to see
    * them.
    */
-  static SecretRedactor createAlwaysHidingSecretKeys(
+  static SecretRedactor createRedactorThatNeverRevealsKeys(
       Predicate<SessionKey> isSecretKey,
       RecordJsonConverter converter,
       ControlClientCredentials credentials) {
@@ -121,14 +121,14 @@ public final class SecretRedactor {
   }
 
   private ObjectNode redactKey(SessionKey key, ObjectNode item) {
-    if (item.has("key") && isHiddenInOutput(key)) {
+    if (item.has("key") && shouldRedactKey(key)) {
       item.putNull("key");
     }
     return item;
   }
 
   /** Returns whether the key is secret and the request did not ask to reveal secrets. */
-  public boolean isHiddenInOutput(SessionKey key) {
+  public boolean shouldRedactKey(SessionKey key) {
     return !reveal && secret.test(key);
   }
 
@@ -136,7 +136,7 @@ public final class SecretRedactor {
    * Returns whether the key is secret and the client is not authorized to learn it, even
    * indirectly.
    */
-  public boolean isSecretKeyThatClientMayNotSee(SessionKey key) {
+  public boolean isKeyForbiddenToClient(SessionKey key) {
     return !maySeeSecrets && secret.test(key);
   }
 
@@ -154,11 +154,11 @@ public final class SecretRedactor {
    *
    * @param searchTextEqualsKey whether the search text equals the session key
    */
-  public boolean matchesUnlessSkippedAsSecret(SessionKey key, boolean searchTextEqualsKey) {
+  public boolean matchesSearchUnlessKeyIsForbidden(SessionKey key, boolean searchTextEqualsKey) {
     // Set "skipped" for any key that the client may not see, whether or not the key matches. The
     // flag adds a "secret keys were skipped" notice to the response. If only matching keys set the
     // flag, the notice would confirm a correct guess.
-    if ((searchTextEqualsKey || !skipped) && isSecretKeyThatClientMayNotSee(key)) {
+    if ((searchTextEqualsKey || !skipped) && isKeyForbiddenToClient(key)) {
       skipped = true;
       return false;
     }
@@ -171,7 +171,7 @@ public final class SecretRedactor {
   }
 
   /** Adds {@code secretsSkipped} to the response if a search skipped secret keys. */
-  public ObjectNode addSecretsSkippedFlagIfNeeded(ObjectNode response) {
+  public ObjectNode addFlagIfSearchSkippedSecretKeys(ObjectNode response) {
     return skipped ? response.put("secretsSkipped", true) : response;
   }
 
@@ -182,30 +182,30 @@ public final class SecretRedactor {
    * the checksum with an opaque alias. The real checksum would let the client confirm a guessed
    * key. A checksum keeps the same alias until the daemon restarts.
    */
-  public UnaryOperator<String> createChecksumRedactor(TableView table) {
-    return hasSecretKeysThatClientMayNotSee(table)
+  public UnaryOperator<String> createStateChecksumRedactor(TableView table) {
+    return stateHasKeyForbiddenToClient(table)
         ? digest -> KeyName.of(Bytes.utf8(digest))
         : digest -> digest;
   }
 
   /** Returns whether the replicated state contains secret keys that this client may not learn. */
-  boolean hasSecretKeysThatClientMayNotSee(TableView table) {
+  boolean stateHasKeyForbiddenToClient(TableView table) {
     return !maySeeSecrets
         && table.counts().keySet().stream()
-            .anyMatch(scope -> containsKeyThatClientMayNotSee(scope, table));
+            .anyMatch(scope -> farmOrTableHasKeyForbiddenToClient(scope, table));
   }
 
   /**
    * Returns whether a farm, table or map contains a secret key that this client may not see. Checks
    * only one key per Pound service, because all sessions of a service have the same session type.
    */
-  private boolean containsKeyThatClientMayNotSee(Scope scope, TableView table) {
+  private boolean farmOrTableHasKeyForbiddenToClient(Scope scope, TableView table) {
     Set<Fields> checkedServices = new HashSet<>();
     Collection<SessionRecord> samples =
         scope.kind().isProxy() ? table.groups(scope).keySet() : table.records(scope);
     for (SessionRecord record : samples) {
-      if (checkedServices.add(json.serviceFieldsFromReplicatedState(record.key()))
-          && isSecretKeyThatClientMayNotSee(record.key())) {
+      if (checkedServices.add(json.poundServiceFieldsFromReplicatedKey(record.key()))
+          && isKeyForbiddenToClient(record.key())) {
         return true;
       }
     }

@@ -44,7 +44,7 @@ public final class DrainHandler implements ControlHandler {
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     boolean force = request.path("force").asBoolean();
     PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
-    Optional<String> obstacle = findReasonStoppingIsUnsafe(node.status());
+    Optional<String> obstacle = findReasonNotToStopThisMember(node.status());
     if (obstacle.isPresent() && !force) {
       throw new LogUnavailableException(obstacle.get());
     }
@@ -52,7 +52,7 @@ public final class DrainHandler implements ControlHandler {
     if (obstacle.isEmpty()) {
       try {
         successor = handOver.handOverAndAwaitSuccessor(reply);
-        obstacle = Optional.ofNullable(handOver.readinessProblemIgnoredByForce());
+        obstacle = Optional.ofNullable(handOver.successorProblemIgnoredByForceOption());
       } catch (LogUnavailableException e) {
         if (!force) {
           throw e;
@@ -80,7 +80,7 @@ public final class DrainHandler implements ControlHandler {
   }
 
   /** Returns the reason why stopping this member is unsafe, or empty if stopping is safe. */
-  private static Optional<String> findReasonStoppingIsUnsafe(NodeStatus status) {
+  private static Optional<String> findReasonNotToStopThisMember(NodeStatus status) {
     List<MemberStatus> others =
         status.members().stream()
             .filter(member -> !member.name().equals(status.node()))

@@ -44,8 +44,8 @@ public final class LeadershipSwitchHandler implements ControlHandler {
           throw new IllegalArgumentException("specify the role to switch to: master or backup");
     }
     ObjectNode result = JsonNodeFactory.instance.objectNode();
-    if (handOver.readinessProblemIgnoredByForce() != null) {
-      result.put("forced", handOver.readinessProblemIgnoredByForce());
+    if (handOver.successorProblemIgnoredByForceOption() != null) {
+      result.put("forced", handOver.successorProblemIgnoredByForceOption());
     }
     reply.sendResult(ExitCode.OK, result);
   }

@@ -2,7 +2,7 @@ package io.ssyncd.daemon.control.cluster;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.api.ClusterRequestWaiter;
+import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -44,7 +44,7 @@ public final class MembershipHandlers {
                             + HostPort.EXPECTED
                             + ", not "
                             + UntrustedText.quote(address)));
-    ClusterRequestWaiter.await(
+    ClusterResponseWaiter.await(
         node.addMember(
             request.path("name").asText(),
             new LogConfig.MemberAddress(
@@ -54,7 +54,7 @@ public final class MembershipHandlers {
 
   private void handleMemberRemove(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    ClusterRequestWaiter.await(
+    ClusterResponseWaiter.await(
         node.removeMember(request.path("name").asText(), request.path("force").asBoolean()));
     reply.sendResult(ExitCode.OK, JSON.objectNode());
   }

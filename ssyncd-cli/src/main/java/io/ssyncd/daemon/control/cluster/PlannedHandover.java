@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.control.cluster;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.api.ClusterRequestWaiter;
+import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.NodeState;
@@ -57,7 +57,7 @@ final class PlannedHandover {
    * Returns why the next leader was not ready, if {@code --force} made the transfer proceed anyway.
    * Returns null if the next leader was ready.
    */
-  @Nullable String readinessProblemIgnoredByForce() {
+  @Nullable String successorProblemIgnoredByForceOption() {
     return overriddenReason;
   }
 
@@ -71,7 +71,7 @@ final class PlannedHandover {
   void transferLeadership(@Nullable String member, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(timeoutSeconds);
-    TransferCheck check = node.checkTransfer(member);
+    TransferCheck check = node.checkLeadershipTransfer(member);
     while (check.verdict() != TransferCheck.Verdict.PROCEED && !force) {
       if (check.verdict() == TransferCheck.Verdict.REFUSE) {
         throw new LogUnavailableException(
@@ -90,11 +90,11 @@ final class PlannedHandover {
       }
       reportProgress(check.reason(), reply);
       TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());
-      check = node.checkTransfer(member);
+      check = node.checkLeadershipTransfer(member);
     }
     overriddenReason = check.verdict() == TransferCheck.Verdict.PROCEED ? null : check.reason();
     reply.sendProgress("transferring leadership");
-    ClusterRequestWaiter.awaitLeadershipTransfer(
+    ClusterResponseWaiter.awaitLeadershipTransfer(
         node.transfer(check.target()), extraHandoverTime, reply);
   }
 

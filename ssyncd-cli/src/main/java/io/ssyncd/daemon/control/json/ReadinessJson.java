@@ -15,7 +15,7 @@ final class ReadinessJson {
 
   static ObjectNode toJson(MemberReadiness readiness) {
     ObjectNode node = JsonNodeFactory.instance.objectNode();
-    node.put("state", readiness.state().externalName());
+    node.put("state", readiness.worstProblemState().externalName());
     node.put("reported", readiness.reported());
     ArrayNode subjects = node.putArray("subjects");
     readiness

@@ -65,7 +65,7 @@ record ChangeFilter(
   boolean matchesRecordChange(String operation, SessionKey key) {
     return matchesOperation(operation)
         && matchesKindAndFarmOrTable(key.kind(), key.scopeName())
-        && (searchTerm.isEmpty() || searchTerm.get().matches(key));
+        && (searchTerm.isEmpty() || searchTerm.get().matchesKeyAliasOrClientAddress(key));
   }
 
   /**

@@ -2,7 +2,7 @@ package io.ssyncd.daemon.control.records;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.api.ClusterRequestWaiter;
+import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
@@ -35,7 +35,7 @@ public final class ClearHandler implements ControlHandler {
     Scope scope = kinds.parseOptionalFarmOrTable(request);
     boolean absentFromCluster =
         !kind.isProxy() && scope != null && !node.table().counts().containsKey(scope);
-    SortedMap<Scope, Integer> cleared = ClusterRequestWaiter.await(node.clear(kind, scope));
+    SortedMap<Scope, Integer> cleared = ClusterResponseWaiter.await(node.clear(kind, scope));
     if (absentFromCluster && cleared.isEmpty()) {
       reply.sendError(
           ExitCode.REFUSED,

@@ -75,7 +75,8 @@ public final class FindAndHistoryHandlers {
       putLogIndexAndTimeOfChange(match.putObject("latest"), latest);
       matches.add(match);
     }
-    reply.sendResult(exitCode(found, redactor), redactor.addSecretsSkippedFlagIfNeeded(document));
+    reply.sendResult(
+        exitCode(found, redactor), redactor.addFlagIfSearchSkippedSecretKeys(document));
   }
 
   /**
@@ -133,7 +134,7 @@ public final class FindAndHistoryHandlers {
     }
     document.put("more", history.more());
     reply.sendResult(
-        exitCode(history.records(), redactor), redactor.addSecretsSkippedFlagIfNeeded(document));
+        exitCode(history.records(), redactor), redactor.addFlagIfSearchSkippedSecretKeys(document));
   }
 
   private static Predicate<SessionKey> parseKeyFilter(ObjectNode request, SecretRedactor redactor) {

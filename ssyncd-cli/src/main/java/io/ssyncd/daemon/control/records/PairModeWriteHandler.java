@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
-import io.ssyncd.daemon.control.json.WriteJson;
+import io.ssyncd.daemon.control.json.WriteCommandResultJson;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.WriteReport;
@@ -43,7 +43,8 @@ public final class PairModeWriteHandler implements ControlHandler {
     try {
       WriteReport report =
           write(WriteHandler.parseRequest(request, new ConfiguredRecordKinds(node.kinds())));
-      reply.sendResult(WriteJson.exitCode(report), WriteJson.toJson(report));
+      reply.sendResult(
+          WriteCommandResultJson.exitCode(report), WriteCommandResultJson.toJson(report));
     } catch (ExecutionException e) {
       throw new IllegalStateException(
           "writing records to Pound or the kernel failed", e.getCause());
@@ -64,13 +65,15 @@ public final class PairModeWriteHandler implements ControlHandler {
     }
     boolean useLocalReplica = !writeRequest.lastKnown() && !node.status().quorum();
     WriteReport report =
-        node.write(useLocalReplica ? toRequestUsingLocalReplica(writeRequest) : writeRequest).get();
+        node.write(
+                useLocalReplica ? copyRequestAllowingStaleLocalReplica(writeRequest) : writeRequest)
+            .get();
     boolean failed = report.result() == Result.UNAVAILABLE && !report.lastKnown();
     if (failed && !node.status().quorum()) {
-      report = node.write(toRequestUsingLocalReplica(writeRequest)).get();
+      report = node.write(copyRequestAllowingStaleLocalReplica(writeRequest)).get();
     }
     return report.result() == Result.NOT_WHILE_INGESTING
-        ? overrideRefusalIfPoundHasAllSessions(writeRequest, report)
+        ? reportSuccessIfPoundHasAllSessions(writeRequest, report)
         : report;
   }
 
@@ -93,7 +96,7 @@ public final class PairModeWriteHandler implements ControlHandler {
             .noneMatch(writeRequest.kinds()::contains);
   }
 
-  private static WriteRequest toRequestUsingLocalReplica(WriteRequest writeRequest) {
+  private static WriteRequest copyRequestAllowingStaleLocalReplica(WriteRequest writeRequest) {
     return new WriteRequest(
         writeRequest.kinds(),
         writeRequest.scope(),
@@ -102,7 +105,7 @@ public final class PairModeWriteHandler implements ControlHandler {
         writeRequest.force());
   }
 
-  private static WriteRequest toDryRunRequestWithoutForce(WriteRequest request) {
+  private static WriteRequest copyRequestAsUnforcedDryRun(WriteRequest request) {
     return new WriteRequest(
         request.kinds(),
         request.scope(),
@@ -111,10 +114,10 @@ public final class PairModeWriteHandler implements ControlHandler {
         /* force= */ false);
   }
 
-  private WriteReport overrideRefusalIfPoundHasAllSessions(
+  private WriteReport reportSuccessIfPoundHasAllSessions(
       WriteRequest writeRequest, WriteReport refusalReport)
       throws InterruptedException, ExecutionException {
-    WriteReport dry = node.write(toDryRunRequestWithoutForce(writeRequest)).get();
+    WriteReport dry = node.write(copyRequestAsUnforcedDryRun(writeRequest)).get();
     boolean same =
         dry.result() == Result.OK
             && dry.scopes().stream().mapToLong(ScopeReport::applied).sum() == 0;

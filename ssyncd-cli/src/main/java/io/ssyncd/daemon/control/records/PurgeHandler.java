@@ -45,7 +45,7 @@ public final class PurgeHandler implements ControlHandler {
     PurgeReport report =
         node.purge(parseRecordFilter(request, System.currentTimeMillis(), redactor), dryRun);
     String key = request.path("key").asText();
-    if (report.purged().isEmpty() && SearchTerm.looksLikeAliasOfHiddenKey(key)) {
+    if (report.purged().isEmpty() && SearchTerm.looksLikeSecretKeyAlias(key)) {
       reply.sendError(
           ExitCode.NOT_FOUND,
           "no session has the name "
@@ -74,7 +74,7 @@ public final class PurgeHandler implements ControlHandler {
             : ExitCode.REFUSED;
     reply.sendResult(
         report.complete() ? done : ExitCode.TRY_AGAIN,
-        redactor.addSecretsSkippedFlagIfNeeded(toJson(report, dryRun, undeletableScopes)));
+        redactor.addFlagIfSearchSkippedSecretKeys(toJson(report, dryRun, undeletableScopes)));
   }
 
   /**
@@ -123,11 +123,11 @@ public final class PurgeHandler implements ControlHandler {
     }
     if (request.hasNonNull("key")) {
       SearchTerm key = SearchTerm.parse(request.path("key").asText(), redactor);
-      all.add(record -> key.matchesKey(record.key()));
+      all.add(record -> key.matchesKeyOrAlias(record.key()));
     }
     if (request.hasNonNull("address")) {
       SearchTerm address = SearchTerm.parse(request.path("address").asText(), redactor);
-      all.add(record -> address.matches(record.key()));
+      all.add(record -> address.matchesKeyAliasOrClientAddress(record.key()));
     }
     if (all.size() == scopeFilterCount) {
       throw new IllegalArgumentException(

@@ -81,7 +81,7 @@ final class RecordDisplayOrder {
   private static SortableRecord toSortable(SessionRecord record, SecretRedactor redactor) {
     SessionKey key = record.key();
     return new SortableRecord(
-        redactor.isHiddenInOutput(key) ? redactor.nonRedactingConverter().keyAlias(key) : null,
+        redactor.shouldRedactKey(key) ? redactor.nonRedactingConverter().keyAlias(key) : null,
         redactor.nonRedactingConverter().localConfigLookup().here(key).orElse(key),
         record);
   }
@@ -97,7 +97,7 @@ final class RecordDisplayOrder {
       SessionKey key = record.key();
       byStoredService
           .computeIfAbsent(
-              RecordGroupKey.of(key, converter.serviceFieldsFromReplicatedState(key)),
+              RecordGroupKey.of(key, converter.poundServiceFieldsFromReplicatedKey(key)),
               part -> new ArrayList<>())
           .add(record);
     }

@@ -33,10 +33,10 @@ public final class RecordQueryHandlers {
   }
 
   public Map<String, ControlHandler> handlersByName() {
-    return Map.of("show", this::handleShow, "count", this::handleCount);
+    return Map.of("show", this::handleShowRecords, "count", this::handleCount);
   }
 
-  private void handleShow(ObjectNode request, ControlResponse reply)
+  private void handleShowRecords(ObjectNode request, ControlResponse reply)
       throws IOException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     for (Scope scope : countRecordsPerRequestedFarmOrTable(request).keySet()) {
@@ -91,7 +91,7 @@ public final class RecordQueryHandlers {
     for (List<SessionRecord> part :
         RecordDisplayOrder.groupByService(sessionCountsBySampleSession.keySet(), converter)) {
       services.add(
-          RecordJsonConverter.putFields(
+          RecordJsonConverter.copyFieldsToJson(
                   converter.poundServiceFields(part.get(0).key()), JSON.objectNode())
               .put("count", part.stream().mapToInt(sessionCountsBySampleSession::get).sum()));
     }

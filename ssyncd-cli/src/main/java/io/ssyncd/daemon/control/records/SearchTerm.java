@@ -49,7 +49,7 @@ final class SearchTerm {
     this.latin1 = decodeEscapes(text, StandardCharsets.ISO_8859_1);
     Matcher named = NAME.matcher(text);
     this.name = named.matches() ? named.group(1) : null;
-    this.aliasOnly = looksLikeAliasOfHiddenKey(text);
+    this.aliasOnly = looksLikeSecretKeyAlias(text);
     this.address = normalizeIpAddress(text);
   }
 
@@ -70,7 +70,7 @@ final class SearchTerm {
   /**
    * Returns whether the text has the form of a {@code hidden-...} alias of a secret session key.
    */
-  static boolean looksLikeAliasOfHiddenKey(String text) {
+  static boolean looksLikeSecretKeyAlias(String text) {
     return text.startsWith(ALIAS_PREFIX) && NAME.matcher(text).matches();
   }
 
@@ -82,7 +82,7 @@ final class SearchTerm {
   /**
    * Returns whether the search text matches the record's session key, key alias or client address.
    */
-  boolean matches(SessionKey key) {
+  boolean matchesKeyAliasOrClientAddress(SessionKey key) {
     Fields identityFields = redactor.nonRedactingConverter().recordIdentifierFields(key);
     return matchesKey(key, identityFields)
         || address != null
@@ -94,7 +94,7 @@ final class SearchTerm {
    * Returns whether the search text matches the record's session key or key alias. Client address
    * fields are ignored.
    */
-  boolean matchesKey(SessionKey key) {
+  boolean matchesKeyOrAlias(SessionKey key) {
     return matchesKey(key, redactor.nonRedactingConverter().recordIdentifierFields(key));
   }
 
@@ -111,7 +111,7 @@ final class SearchTerm {
     // Base64 credentials, so an IP address can never match one.
     return address != null
         ? equal
-        : !aliasOnly && redactor.matchesUnlessSkippedAsSecret(key, equal);
+        : !aliasOnly && redactor.matchesSearchUnlessKeyIsForbidden(key, equal);
   }
 
   /**

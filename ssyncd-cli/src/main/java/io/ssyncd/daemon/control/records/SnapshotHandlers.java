@@ -42,14 +42,14 @@ public final class SnapshotHandlers {
     return Map.of(
         "snapshot-save", this::handleSave,
         "snapshot-restore", this::handleRestore,
-        "snapshot-abandon", (request, reply) -> handleAbandonRestore(reply));
+        "snapshot-abandon", (request, reply) -> handleAbandonSnapshotRestore(reply));
   }
 
   private void handleSave(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     OutputStream to = new BufferedOutputStream(new ReplyOutputStream(reply), CHUNK_BYTES);
-    Optional<SavedTable> saved = node.save(to, redactor::isSecretKeyThatClientMayNotSee);
+    Optional<SavedTable> saved = node.save(to, redactor::isKeyForbiddenToClient);
     if (saved.isEmpty()) {
       throw new NotPermittedException(
           "the snapshot would contain session keys that may be passwords, so only "
@@ -92,7 +92,7 @@ public final class SnapshotHandlers {
     reply.sendError(exitCode, String.valueOf(cause.getMessage()));
   }
 
-  private void handleAbandonRestore(ControlResponse reply)
+  private void handleAbandonSnapshotRestore(ControlResponse reply)
       throws IOException, InterruptedException, LogUnavailableException {
     reply.sendResult(ExitCode.OK, JSON.objectNode().put("abandoned", node.abandonRestore()));
   }

@@ -2,7 +2,7 @@ package io.ssyncd.daemon.control.records;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.api.ClusterRequestWaiter;
+import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
@@ -34,20 +34,20 @@ public final class StartStopHandlers {
 
   private void handleStartReplication(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    Feed feed = new ConfiguredRecordKinds(node.kinds()).parseFarmOrRecordKind(request);
+    Feed feed = new ConfiguredRecordKinds(node.kinds()).parseFarmOrKernelRecordKind(request);
     // Reject a farm name with control characters, which could act as terminal escapes. The stop
     // command omits this check, so that an existing farm with such a name can still be stopped.
     if (feed.name().chars().anyMatch(Character::isISOControl)) {
       throw new IllegalArgumentException(
           "a farm name must not contain control characters: " + UntrustedText.quote(feed.name()));
     }
-    commitAndReply(new Operation.StartFeed(feed), feed.kind(), reply);
+    commitStartOrStopAndReply(new Operation.StartFeed(feed), feed.kind(), reply);
   }
 
   private void handleStopReplication(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    Feed feed = new ConfiguredRecordKinds(node.kinds()).parseFarmOrRecordKind(request);
-    commitAndReply(new Operation.StopFeed(feed), feed.kind(), reply);
+    Feed feed = new ConfiguredRecordKinds(node.kinds()).parseFarmOrKernelRecordKind(request);
+    commitStartOrStopAndReply(new Operation.StopFeed(feed), feed.kind(), reply);
   }
 
   /**
@@ -57,13 +57,13 @@ public final class StartStopHandlers {
    * record kind was running before the request. ssyncdctl uses the field to print the same message
    * as the legacy C++ tool.
    */
-  private void commitAndReply(Operation operation, Kind kind, ControlResponse reply)
+  private void commitStartOrStopAndReply(Operation operation, Kind kind, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     // Use the replicated state to find out whether this record kind is already being replicated.
     // Checking the local connections to Pound and the kernel would be unreliable, because they open
     // or close only some time after a start or stop command.
     boolean first = node.wantedFeeds().stream().noneMatch(feed -> feed.kind() == kind);
-    ClusterRequestWaiter.await(node.execute(operation));
+    ClusterResponseWaiter.await(node.execute(operation));
     reply.sendResult(ExitCode.OK, JsonNodeFactory.instance.objectNode().put("first", first));
   }
 }

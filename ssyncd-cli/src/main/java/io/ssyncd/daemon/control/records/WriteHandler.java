@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
-import io.ssyncd.daemon.control.json.WriteJson;
+import io.ssyncd.daemon.control.json.WriteCommandResultJson;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.WriteReport;
 import io.ssyncd.node.WriteRequest;
@@ -16,8 +16,8 @@ import java.util.Set;
 import java.util.concurrent.ExecutionException;
 
 /**
- * Handles {@code write}, which writes replicated records to Pound or the kernel. {@link WriteJson}
- * formats the response.
+ * Handles {@code write}, which writes replicated records to Pound or the kernel. {@link
+ * WriteCommandResultJson} formats the response.
  */
 public final class WriteHandler implements ControlHandler {
   private final SyncNode node;
@@ -32,7 +32,8 @@ public final class WriteHandler implements ControlHandler {
     try {
       WriteReport report =
           node.write(parseRequest(request, new ConfiguredRecordKinds(node.kinds()))).get();
-      reply.sendResult(WriteJson.exitCode(report), WriteJson.toJson(report));
+      reply.sendResult(
+          WriteCommandResultJson.exitCode(report), WriteCommandResultJson.toJson(report));
     } catch (ExecutionException e) {
       throw new IllegalStateException(
           "writing records to Pound or the kernel failed", e.getCause());

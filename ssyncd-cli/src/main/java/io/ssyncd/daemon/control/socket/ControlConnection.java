@@ -31,8 +31,8 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
   private static final int CHUNK_BYTES = 32 * 1024;
 
   /**
-   * The size of the buffer into which {@link #isStopRequested} reads. A client asks to stop a
-   * streamed response by sending arbitrary bytes, which are discarded.
+   * The size of the buffer into which {@link #hasClientAskedToStopStreaming} reads. A client asks
+   * to stop a streamed response by sending arbitrary bytes, which are discarded.
    */
   private static final int STOP_SIGNAL_BUFFER_BYTES = 64;
 
@@ -78,7 +78,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
    */
   Optional<byte[]> readRequest(int maxBytes) throws IOException {
     ByteBuffer buffer = ByteBuffer.allocate(maxBytes);
-    startClientIoTimer();
+    markWaitingForClient();
     try {
       while (buffer.hasRemaining()) {
         int before = buffer.position();
@@ -95,7 +95,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
         }
       }
     } finally {
-      stopClientIoTimer();
+      clearWaitingForClient();
       readingRequest = false;
     }
     sendError(ExitCode.USAGE, "the request exceeds the limit of " + maxBytes + " bytes");
@@ -113,7 +113,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
   }
 
   @Override
-  public void markAsEvictableStream(Runnable onEviction) {
+  public void allowEvictionAtConnectionLimit(Runnable onEviction) {
     evictionCallback = onEviction;
   }
 
@@ -121,7 +121,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
    * Returns whether this connection carries an endless response, such as {@code ssyncdctl watch},
    * that the daemon may end to make room for a newer client.
    */
-  boolean isEvictable() {
+  boolean isEvictableAtConnectionLimit() {
     return evictionCallback != null && !evicted;
   }
 
@@ -129,13 +129,13 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
    * Returns whether the daemon has ended this connection's response to make room for a newer
    * client. Such a connection stays open only until its own client has been notified.
    */
-  boolean isEvicted() {
+  boolean wasEvictedAtConnectionLimit() {
     return evicted;
   }
 
   /**
    * Ends this connection's streamed response to make room for a newer client. The response must
-   * have been marked with {@link #markAsEvictableStream}.
+   * have been marked with {@link #allowEvictionAtConnectionLimit}.
    */
   void endStreamToFreeConnectionSlot() {
     evicted = true;
@@ -143,7 +143,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
   }
 
   @Override
-  public boolean isStopRequested() throws IOException {
+  public boolean hasClientAskedToStopStreaming() throws IOException {
     if (bytesAfterRequest.hasRemaining()) {
       return true;
     }
@@ -173,11 +173,11 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
         bytesAfterRequest.get(to, offset, part);
         return part;
       }
-      startClientIoTimer();
+      markWaitingForClient();
       try {
         return channel.read(ByteBuffer.wrap(to, offset, length));
       } finally {
-        stopClientIoTimer();
+        clearWaitingForClient();
       }
     }
   }
@@ -216,21 +216,21 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
     pending.reset();
     try {
       while (out.hasRemaining()) {
-        startClientIoTimer();
+        markWaitingForClient();
         channel.write(out);
       }
     } finally {
-      stopClientIoTimer();
+      clearWaitingForClient();
     }
   }
 
-  private void startClientIoTimer() {
+  private void markWaitingForClient() {
     // Set the lowest bit so that the timestamp is never 0. The value 0 is reserved for "not waiting
     // for the client".
     waitingSince = System.nanoTime() | 1;
   }
 
-  private void stopClientIoTimer() {
+  private void clearWaitingForClient() {
     waitingSince = 0;
   }
 

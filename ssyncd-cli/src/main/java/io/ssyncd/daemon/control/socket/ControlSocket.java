@@ -152,7 +152,7 @@ public final class ControlSocket implements AutoCloseable {
     long period = Math.max(10, Math.min(requestTimeout.toMillis(), stallTimeout.toMillis()) / 4);
     ScheduledFuture<?> unused =
         reaper.scheduleWithFixedDelay(
-            this::runPeriodicChecks, period, period, TimeUnit.MILLISECONDS);
+            this::closeStalledClientsAndRestoreSocketFile, period, period, TimeUnit.MILLISECONDS);
   }
 
   private void acceptConnections() {
@@ -165,7 +165,7 @@ public final class ControlSocket implements AutoCloseable {
         }
         ControlConnection connection = new ControlConnection(channel, role, JSON);
         open.add(connection);
-        boolean withinLimit = isWithinConnectionLimit();
+        boolean withinLimit = isConnectionCountWithinLimit();
         Threads.startDaemon("control", () -> serve(connection, withinLimit));
       } catch (ClosedChannelException e) {
         if (closed) {
@@ -190,7 +190,7 @@ public final class ControlSocket implements AutoCloseable {
       // Refuse the client only if the connection limit was exceeded at accept time, is still
       // exceeded now, and no long-running stream can be closed to free a slot.
       if (!wasWithinConnectionLimitAtAccept
-          && !isWithinConnectionLimit()
+          && !isConnectionCountWithinLimit()
           && !closeOldestStreamingConnection()) {
         connection.sendError(
             ExitCode.TRY_AGAIN,
@@ -239,8 +239,9 @@ public final class ControlSocket implements AutoCloseable {
     }
   }
 
-  private boolean isWithinConnectionLimit() {
-    return open.stream().filter(one -> !one.isEvicted()).count() <= MAX_CONNECTIONS;
+  private boolean isConnectionCountWithinLimit() {
+    return open.stream().filter(one -> !one.wasEvictedAtConnectionLimit()).count()
+        <= MAX_CONNECTIONS;
   }
 
   /**
@@ -250,7 +251,7 @@ public final class ControlSocket implements AutoCloseable {
   private boolean closeOldestStreamingConnection() {
     synchronized (open) {
       Optional<ControlConnection> oldest =
-          open.stream().filter(ControlConnection::isEvictable).findFirst();
+          open.stream().filter(ControlConnection::isEvictableAtConnectionLimit).findFirst();
       oldest.ifPresent(ControlConnection::endStreamToFreeConnectionSlot);
       return oldest.isPresent();
     }
@@ -264,15 +265,15 @@ public final class ControlSocket implements AutoCloseable {
     group = newGroup;
   }
 
-  private void runPeriodicChecks() {
+  private void closeStalledClientsAndRestoreSocketFile() {
     closeStalledConnections();
-    recreateIfDeleted();
+    recreateSocketFileIfDeleted();
   }
 
   /**
    * Re-creates a deleted socket file, so that a cleanup of /run cannot make the daemon unreachable.
    */
-  private synchronized void recreateIfDeleted() {
+  private synchronized void recreateSocketFileIfDeleted() {
     if (closed || Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
       return;
     }

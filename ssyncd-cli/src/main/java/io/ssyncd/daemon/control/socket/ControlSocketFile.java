@@ -84,7 +84,7 @@ final class ControlSocketFile {
     setGroup(path, its);
     Files.setPosixFilePermissions(path, mode);
     if (group.isPresent()) {
-      warnIfGroupCannotReach(path, role);
+      warnIfGroupCannotEnterParentDirectories(path, role);
     }
   }
 
@@ -175,7 +175,7 @@ final class ControlSocketFile {
    * Logs a warning for each ancestor directory that the socket's group may not enter. The operator
    * must fix those permissions.
    */
-  private static void warnIfGroupCannotReach(Path socket, ControlAccessRole role)
+  private static void warnIfGroupCannotEnterParentDirectories(Path socket, ControlAccessRole role)
       throws IOException {
     Object group = Files.getAttribute(socket, "unix:gid");
     for (Path on = socket.getParent(); on != null; on = on.getParent()) {

@@ -80,7 +80,7 @@ final class BackendSessionCounter {
       countedIndex = index;
       countedNanos = System.nanoTime();
     }
-    return toDisplayRows(json.get());
+    return buildRowsForBusiestBackends(json.get());
   }
 
   private static Collection<BackendSessionCount> countSessionsPerBackend(
@@ -88,7 +88,7 @@ final class BackendSessionCounter {
     Map<BackendKey, BackendSessionCount> counts = new HashMap<>();
     for (Scope scope : table.counts().keySet()) {
       for (SessionRecord record : table.records(scope)) {
-        Fields target = converter.backendFieldsFromReplicatedState(record);
+        Fields target = converter.backendFieldsFromReplicatedRecord(record);
         if (target.isEmpty()) {
           // Records of this kind, such as xt_recent entries, have no backend. All records of one
           // table have the same kind, so skip the rest of the table.
@@ -96,7 +96,7 @@ final class BackendSessionCounter {
         }
         counts.computeIfAbsent(
                 new BackendKey(
-                    scope, converter.serviceFieldsFromReplicatedState(record.key()), target),
+                    scope, converter.poundServiceFieldsFromReplicatedKey(record.key()), target),
                 unused -> new BackendSessionCount(record))
             .sessions++;
       }
@@ -109,7 +109,7 @@ final class BackendSessionCounter {
    * backend in different ways, such as by name or by position in pound.cfg, are counted in the same
    * row.
    */
-  private SessionCountsPerBackend toDisplayRows(RecordJsonConverter converter) {
+  private SessionCountsPerBackend buildRowsForBusiestBackends(RecordJsonConverter converter) {
     Map<BackendKey, Long> sessions = new HashMap<>();
     for (BackendSessionCount count : counted) {
       SessionRecord sample = count.sample;
@@ -132,7 +132,8 @@ final class BackendSessionCounter {
   private static ObjectNode toJsonRow(BackendKey backend) {
     ObjectNode row = JsonNodeFactory.instance.objectNode();
     row.put("kind", backend.scope().kind().word()).put("scope", backend.scope().name());
-    return RecordJsonConverter.putFields(
-        backend.backendFields(), RecordJsonConverter.putFields(backend.serviceFields(), row));
+    return RecordJsonConverter.copyFieldsToJson(
+        backend.backendFields(),
+        RecordJsonConverter.copyFieldsToJson(backend.serviceFields(), row));
   }
 }

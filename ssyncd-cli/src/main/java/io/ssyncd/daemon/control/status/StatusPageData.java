@@ -91,7 +91,7 @@ public final class StatusPageData {
 
   /** Returns the current cluster status as JSON for the status page. */
   public ObjectNode currentStatus() {
-    ObjectNode document = toPublicJson(node.status());
+    ObjectNode document = toJsonForPublicStatusPage(node.status());
     addMemberDetails(document, node.memberDetails());
     document.put("cluster", node.cluster());
     document.set("materialise", StandbySyncJson.toJson(node.followed()));
@@ -104,7 +104,7 @@ public final class StatusPageData {
    * Converts a member's status to JSON for the public web status page. Only fields that are safe to
    * publish are included.
    */
-  static ObjectNode toPublicJson(NodeStatus status) {
+  static ObjectNode toJsonForPublicStatusPage(NodeStatus status) {
     ObjectNode all = StatusJson.toJson(status);
     ObjectNode document = all.deepCopy().retain(PUBLIC_STATUS_FIELDS);
     document.put("at", Instant.now().toString());
@@ -263,7 +263,7 @@ public final class StatusPageData {
                     .forEach(
                         (one, count) -> {
                           JsonNode part =
-                              RecordJsonConverter.putFields(
+                              RecordJsonConverter.copyFieldsToJson(
                                   json.poundServiceFields(one.key()),
                                   JsonNodeFactory.instance.objectNode());
                           all.merge(

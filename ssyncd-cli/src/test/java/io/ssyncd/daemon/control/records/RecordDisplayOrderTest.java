@@ -83,7 +83,7 @@ class RecordDisplayOrderTest {
    * for each session.
    */
   @Test
-  void looksUpEachServiceOnlyOnce() {
+  void sortingSessionsLooksUpEachPoundServiceOnlyOnce() {
     List<SessionRecord> all = new ArrayList<>();
     for (int i = 0; i < 1_000; i++) {
       all.add(session(i % 2 == 0 ? WEB : UNNAMED, "k" + i, i / 2 % 2));

@@ -67,7 +67,7 @@ class ControlSocketTest {
    * configuration.
    */
   @Test
-  void unknownGroupLeavesSocketPermissionsUnchanged() throws Exception {
+  void keepsSocketPermissionsWhenNewUnixGroupDoesNotExist() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ControlSocket socket = socket(path, Duration.ofSeconds(30))) {
       assertThatThrownBy(
@@ -143,7 +143,7 @@ class ControlSocketTest {
   private static void watch(ObjectNode request, ControlResponse reply) throws IOException {
     if (request.has("verb")) {
       CountDownLatch end = new CountDownLatch(1);
-      reply.markAsEvictableStream(end::countDown);
+      reply.allowEvictionAtConnectionLimit(end::countDown);
       reply.sendItem(request);
       reply.flush();
       try {
@@ -259,16 +259,16 @@ class ControlSocketTest {
   }
 
   @Test
-  void clientStopsStreamingBySendingNewlineAfterRequest() throws Exception {
+  void clientCanStopStreamedResponseBySendingEmptyLine() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ControlSocket socket =
             socket(
                 path,
                 (request, reply) -> {
-                  assertThat(reply.isStopRequested()).isFalse();
+                  assertThat(reply.hasClientAskedToStopStreaming()).isFalse();
                   reply.sendItem(request);
                   reply.flush();
-                  await().until(reply::isStopRequested);
+                  await().until(reply::hasClientAskedToStopStreaming);
                   reply.sendResult(ExitCode.OK, request);
                 },
                 Duration.ofSeconds(30),

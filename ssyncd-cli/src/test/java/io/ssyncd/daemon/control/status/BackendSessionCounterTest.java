@@ -49,7 +49,7 @@ class BackendSessionCounterTest {
   }
 
   @Test
-  void reportsNumberOfBackendsOmittedByRowLimit() {
+  void countsOmittedBackendsWhenRowsExceedMaximum() {
     for (int i = 0; i < BackendSessionCounter.MAX_ROWS + 3; i++) {
       batch(session("f1", "k" + i, i));
     }

@@ -72,7 +72,7 @@ class StatusPageDataTest {
   @Test
   void pageShowsHealthAndWarningsButOmitsStateDigestAndClientAddresses() {
     ObjectNode overview =
-        StatusPageData.toPublicJson(
+        StatusPageData.toJsonForPublicStatusPage(
             status(new TreeMap<>(), new Warning("pound-unreachable", "no socket")));
 
     assertThat(overview.path("health").asText()).isEqualTo("degraded");
@@ -87,7 +87,7 @@ class StatusPageDataTest {
   @Test
   void hidesDetailsOfSecurityWarnings() {
     ObjectNode overview =
-        StatusPageData.toPublicJson(
+        StatusPageData.toJsonForPublicStatusPage(
             status(
                 new TreeMap<>(),
                 new Warning("others-can-change", "chmod go-w /srv/hook"),
@@ -108,12 +108,13 @@ class StatusPageDataTest {
   }
 
   @Test
-  void redactsWarningTextWhenCodeIsSensitiveOrUnknown() {
+  void redactsTextOfSensitiveOrUnknownWarningTypes() {
     Map<String, String> fields = Map.of("member", "lb1", "subject", "nft", "example", CLIENT);
     for (String code : List.of("nft-type-differs", "sink-failed", "code-of-a-plug-in")) {
       for (String text : List.of(CLIENT + " was refused", CLIENT + ": refused", "map: " + CLIENT)) {
         ObjectNode overview =
-            StatusPageData.toPublicJson(status(new TreeMap<>(), new Warning(code, text, fields)));
+            StatusPageData.toJsonForPublicStatusPage(
+                status(new TreeMap<>(), new Warning(code, text, fields)));
 
         assertThat(overview.toString()).as(code).doesNotContain(CLIENT);
         assertThat(overview.at("/warnings/0/text").asText()).contains("(lb1, nft)");
@@ -126,7 +127,7 @@ class StatusPageDataTest {
   void listsRootCauseFirstAmongRelatedWarnings() {
     Map<String, String> nft = Map.of("member", "lb1", "subject", "nft");
     ObjectNode overview =
-        StatusPageData.toPublicJson(
+        StatusPageData.toJsonForPublicStatusPage(
             status(
                 new TreeMap<>(),
                 new Warning("sink-partial", "", nft),
@@ -139,13 +140,13 @@ class StatusPageDataTest {
   }
 
   @Test
-  void listsOnlyTheLargestTablesWhenOverLimit() {
+  void listsOnlyLargestTablesWhenThereAreTooMany() {
     SortedMap<Scope, Integer> sessions = new TreeMap<>();
     for (int i = 1; i <= StatusPageData.MAX_SCOPES + 3; i++) {
       sessions.put(Scope.table("t" + i), i);
     }
 
-    ObjectNode overview = StatusPageData.toPublicJson(status(sessions));
+    ObjectNode overview = StatusPageData.toJsonForPublicStatusPage(status(sessions));
 
     assertThat(overview.path("moreScopes").asInt()).isEqualTo(3);
     assertThat(overview.path("scopes")).hasSize(StatusPageData.MAX_SCOPES);
@@ -164,7 +165,8 @@ class StatusPageDataTest {
       records.put(Scope.table("t" + i), 1);
     }
 
-    assertThat(StatusPageData.toPublicJson(status(records)).path("records").properties())
+    assertThat(
+            StatusPageData.toJsonForPublicStatusPage(status(records)).path("records").properties())
         .extracting(kind -> kind.getKey() + " " + kind.getValue())
         .containsExactlyInAnyOrder(
             "http 30", "nft 100", "custom 7", "recent " + StatusPageData.MAX_SCOPES);
@@ -172,7 +174,7 @@ class StatusPageDataTest {
 
   @Test
   void memberDetailsShowVipLastContactVersionAndUptime() {
-    ObjectNode overview = StatusPageData.toPublicJson(status(new TreeMap<>()));
+    ObjectNode overview = StatusPageData.toJsonForPublicStatusPage(status(new TreeMap<>()));
 
     StatusPageData.addMemberDetails(
         overview,
@@ -188,8 +190,8 @@ class StatusPageDataTest {
   }
 
   @Test
-  void reportsMissingDetailsAsNull() {
-    ObjectNode overview = StatusPageData.toPublicJson(status(new TreeMap<>()));
+  void lastContactReleaseAndUptimeAreNullWhenUnknown() {
+    ObjectNode overview = StatusPageData.toJsonForPublicStatusPage(status(new TreeMap<>()));
 
     StatusPageData.addMemberDetails(overview, List.of());
 

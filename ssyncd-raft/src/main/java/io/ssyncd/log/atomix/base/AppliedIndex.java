@@ -10,7 +10,7 @@ import java.util.concurrent.Executor;
  */
 public final class AppliedIndex {
   private final Executor callbackExecutor;
-  private final PriorityQueue<Waiter> waiters = new PriorityQueue<>();
+  private final PriorityQueue<AppliedIndexWaiter> waiters = new PriorityQueue<>();
   private volatile long index;
   private volatile boolean hasWaiters;
 
@@ -24,9 +24,10 @@ public final class AppliedIndex {
     this.callbackExecutor = callbackExecutor;
   }
 
-  private record Waiter(long index, CompletableFuture<Long> done) implements Comparable<Waiter> {
+  private record AppliedIndexWaiter(long index, CompletableFuture<Long> done)
+      implements Comparable<AppliedIndexWaiter> {
     @Override
-    public int compareTo(Waiter other) {
+    public int compareTo(AppliedIndexWaiter other) {
       return Long.compare(index, other.index);
     }
   }
@@ -39,7 +40,7 @@ public final class AppliedIndex {
   public void advanceTo(long newIndex) {
     index = newIndex;
     if (hasWaiters) {
-      callbackExecutor.execute(this::completeReadyWaiters);
+      callbackExecutor.execute(this::completeWaitersUpToAppliedIndex);
     }
   }
 
@@ -47,16 +48,16 @@ public final class AppliedIndex {
   public CompletableFuture<Long> whenApplied(long targetIndex) {
     CompletableFuture<Long> done = new CompletableFuture<>();
     synchronized (waiters) {
-      waiters.add(new Waiter(targetIndex, done));
+      waiters.add(new AppliedIndexWaiter(targetIndex, done));
       hasWaiters = true;
     }
-    completeReadyWaiters();
+    completeWaitersUpToAppliedIndex();
     return done;
   }
 
-  private void completeReadyWaiters() {
+  private void completeWaitersUpToAppliedIndex() {
     while (true) {
-      Waiter first;
+      AppliedIndexWaiter first;
       synchronized (waiters) {
         waiters.removeIf(waiter -> waiter.done.isDone());
         first = waiters.peek();

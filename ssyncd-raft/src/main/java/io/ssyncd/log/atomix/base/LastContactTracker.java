@@ -77,7 +77,7 @@ public final class LastContactTracker {
    * count as commit progress, because a new leader inherits that index from an earlier term. Only a
    * later increase counts.
    */
-  public void recordOwnCommitAsLeader(long leaderTerm, long index) {
+  public void recordLocalCommitIndexAsLeader(long leaderTerm, long index) {
     recordLeaderCommitIndex(leaderTerm, index, /* leaderCommittedInOwnTerm= */ false);
   }
 

@@ -25,21 +25,21 @@ import java.util.function.Function;
  */
 public final class LocalRaftRequestHandlers {
   public volatile Function<OpenSessionRequest, CompletableFuture<OpenSessionResponse>> open =
-      newServerNotRunningHandler();
+      rejectBecauseServerNotRunning();
   public volatile Function<CloseSessionRequest, CompletableFuture<CloseSessionResponse>> close =
-      newServerNotRunningHandler();
+      rejectBecauseServerNotRunning();
   public volatile Function<KeepAliveRequest, CompletableFuture<KeepAliveResponse>> keepAlive =
-      newServerNotRunningHandler();
+      rejectBecauseServerNotRunning();
   public volatile Function<CommandRequest, CompletableFuture<CommandResponse>> command =
-      newServerNotRunningHandler();
+      rejectBecauseServerNotRunning();
   public volatile Function<JoinRequest, CompletableFuture<JoinResponse>> join =
-      newServerNotRunningHandler();
+      rejectBecauseServerNotRunning();
   public volatile Function<LeaveRequest, CompletableFuture<LeaveResponse>> leave =
-      newServerNotRunningHandler();
+      rejectBecauseServerNotRunning();
   public volatile Function<ReconfigureRequest, CompletableFuture<ReconfigureResponse>> reconfigure =
-      newServerNotRunningHandler();
+      rejectBecauseServerNotRunning();
 
-  private static <Q, A> Function<Q, CompletableFuture<A>> newServerNotRunningHandler() {
+  private static <Q, A> Function<Q, CompletableFuture<A>> rejectBecauseServerNotRunning() {
     return request ->
         CompletableFuture.failedFuture(new IllegalStateException("the Raft server is not running"));
   }

@@ -58,7 +58,7 @@ public final class ClientSessionRequests {
             .withMinTimeout(timeoutMillis)
             .withMaxTimeout(timeoutMillis)
             .build();
-    return mapResponse(
+    return toProposalResponse(
         server.open.apply(request), done -> new ProposalResponse.Success(done.session(), NONE));
   }
 
@@ -76,7 +76,7 @@ public final class ClientSessionRequests {
             .withCommandSequences(new long[] {lastCompletedSequenceNumber})
             .withEventIndexes(new long[] {clientSessionId})
             .build();
-    return mapResponse(
+    return toProposalResponse(
         server.keepAlive.apply(request),
         keepAliveResponse ->
             Arrays.stream(keepAliveResponse.sessionIds()).anyMatch(id -> id == clientSessionId)
@@ -89,7 +89,7 @@ public final class ClientSessionRequests {
   CompletableFuture<ProposalResponse> closeSession(long clientSessionId) {
     CloseSessionRequest request =
         CloseSessionRequest.builder().withSession(clientSessionId).withDelete(false).build();
-    return mapResponse(
+    return toProposalResponse(
         server.close.apply(request), closed -> new ProposalResponse.Success(clientSessionId, NONE));
   }
 
@@ -101,7 +101,7 @@ public final class ClientSessionRequests {
             .withSequence(sequence)
             .withOperation(PrimitiveOperation.operation(operationId, bytes))
             .build();
-    return mapResponse(
+    return toProposalResponse(
         server.command.apply(request),
         done -> {
           byte[] result = done.result();
@@ -109,7 +109,7 @@ public final class ClientSessionRequests {
         });
   }
 
-  private static <R extends RaftResponse> CompletableFuture<ProposalResponse> mapResponse(
+  private static <R extends RaftResponse> CompletableFuture<ProposalResponse> toProposalResponse(
       CompletableFuture<R> response, Function<R, ProposalResponse> onOk) {
     return response.handle(
         (raftResponse, error) -> {

@@ -1,8 +1,8 @@
 package io.ssyncd.log.atomix.client;
 
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.log.atomix.base.LogCounters;
 import io.ssyncd.log.atomix.base.ProposalResponse;
+import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
@@ -40,7 +40,7 @@ public final class ProposalPipeline {
   private final ClientSessionRequests requests;
   private final ScheduledExecutorService thread;
   private final BooleanSupplier leaderKnown;
-  private final LogCounters counters;
+  private final RaftLogEventCounters counters;
   private final long keepAliveNanos;
   private final ProposalQueue queue;
 
@@ -77,7 +77,7 @@ public final class ProposalPipeline {
       ClientSessionRequests requests,
       ScheduledExecutorService thread,
       BooleanSupplier leaderKnown,
-      LogCounters counters,
+      RaftLogEventCounters counters,
       int queueCapacity,
       Duration sessionTimeout) {
     this.requests = requests;
@@ -104,7 +104,7 @@ public final class ProposalPipeline {
    */
   public CompletableFuture<ProposalResponse.Success> submit(PendingOperation operation) {
     switch (queue.offer(operation)) {
-      case ACCEPTED -> execute(this::sendNextRequest);
+      case ACCEPTED -> execute(this::sendNextSessionRequestOrCommand);
       case FULL -> {
         counters.rejected.increment();
         operation.done.completeExceptionally(
@@ -123,9 +123,9 @@ public final class ProposalPipeline {
     execute(
         () -> {
           keepAliveNeeded = true;
-          abandonRequestInFlight();
+          stopWaitingForRequestInFlight();
           retryAtNanos = 0;
-          sendNextRequest();
+          sendNextSessionRequestOrCommand();
         });
   }
 
@@ -172,16 +172,16 @@ public final class ProposalPipeline {
             "The leader did not respond within {} ms. Retrying the request.",
             TimeUnit.NANOSECONDS.toMillis(now - sentAtNanos));
         keepAliveNeeded = true;
-        abandonRequestInFlight();
+        stopWaitingForRequestInFlight();
       }
-      sendNextRequest();
+      sendNextSessionRequestOrCommand();
     } catch (RuntimeException e) {
       // An uncaught exception would cancel the periodic task permanently.
       log.error("The periodic check of pending proposals failed.", e);
     }
   }
 
-  private void abandonRequestInFlight() {
+  private void stopWaitingForRequestInFlight() {
     if (inFlight) {
       inFlight = false;
       attemptId++;
@@ -192,7 +192,7 @@ public final class ProposalPipeline {
   }
 
   /** Sends the next request, if there is one and none is in flight. */
-  private void sendNextRequest() {
+  private void sendNextSessionRequestOrCommand() {
     long now = System.nanoTime();
     if (inFlight || queue.closeReason() != null || now - retryAtNanos < 0 && retryAtNanos != 0) {
       return;
@@ -270,7 +270,7 @@ public final class ProposalPipeline {
     } else if (response instanceof ProposalResponse.Failure failure) {
       onFailure(requestType, failure);
     }
-    sendNextRequest();
+    sendNextSessionRequestOrCommand();
   }
 
   private void onSuccess(RequestType requestType, ProposalResponse.Success response) {

@@ -64,7 +64,7 @@ final class BoundedKryoInput extends Input {
    *
    * @param typeIdLimit the exclusive upper bound of the registered type IDs
    */
-  static Kryo installLengthChecks(Kryo kryo, int typeIdLimit) {
+  static Kryo installLengthPrefixChecks(Kryo kryo, int typeIdLimit) {
     kryo.setMaxDepth(MAX_NESTING_DEPTH);
     kryo.setClassLoader(REJECTING_CLASS_LOADER);
     for (int id = 0; id < typeIdLimit; id++) {
@@ -83,7 +83,7 @@ final class BoundedKryoInput extends Input {
     return kryo;
   }
 
-  private void deductFromLengthBudgetOrThrow(long declaredLength) {
+  private void requireDeclaredLengthFitsMessage(long declaredLength) {
     remainingBudget = Math.min(remainingBudget, limit - position);
     if (declaredLength < 0 || declaredLength > remainingBudget) {
       throw new KryoException(
@@ -97,11 +97,11 @@ final class BoundedKryoInput extends Input {
   }
 
   /** Validates the length prefix at the current position without consuming it. */
-  private void validateNextLengthPrefix(boolean isFixedWidthInt) {
+  private void requireNextLengthPrefixFitsMessage(boolean isFixedWidthInt) {
     int start = position;
     int length = isFixedWidthInt ? readInt() : readVarInt(true);
     // Kryo encodes an array's length as the element count plus one, and uses 0 for null.
-    deductFromLengthBudgetOrThrow(length == 0 ? 0 : length - 1L);
+    requireDeclaredLengthFitsMessage(length == 0 ? 0 : length - 1L);
     position = start;
   }
 
@@ -114,7 +114,7 @@ final class BoundedKryoInput extends Input {
       // Check that the declared length fits into the message. Kryo stores the character count plus
       // one. The low six bits are in the first byte and are ignored here; the higher bits are in
       // the varint that follows.
-      deductFromLengthBudgetOrThrow(((long) readVarInt(true) << 6) - 1);
+      requireDeclaredLengthFitsMessage(((long) readVarInt(true) << 6) - 1);
       position = start;
     }
     return super.readString();
@@ -133,7 +133,7 @@ final class BoundedKryoInput extends Input {
 
     @Override
     public T read(Kryo kryo, Input input, Class<T> type) {
-      ((BoundedKryoInput) input).validateNextLengthPrefix(fourByteLength);
+      ((BoundedKryoInput) input).requireNextLengthPrefixFitsMessage(fourByteLength);
       return serializer.read(kryo, input, type);
     }
 

@@ -104,7 +104,7 @@ public final class FieldReader {
   }
 
   /** Throws if any unread bytes remain. */
-  public void requireEnd() {
+  public void requireNoTrailingBytes() {
     if (buffer.hasRemaining()) {
       throw malformedException("has " + buffer.remaining() + " unexpected trailing bytes");
     }

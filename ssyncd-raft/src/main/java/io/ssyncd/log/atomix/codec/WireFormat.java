@@ -26,7 +26,7 @@ public final class WireFormat implements Serializer {
 
   private final KryoPool readers =
       new KryoPool.Builder(
-              () -> BoundedKryoInput.installLengthChecks(types.create(), TYPE_ID_LIMIT))
+              () -> BoundedKryoInput.installLengthPrefixChecks(types.create(), TYPE_ID_LIMIT))
           .softReferences()
           .build();
 

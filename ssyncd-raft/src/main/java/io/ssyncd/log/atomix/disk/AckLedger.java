@@ -44,7 +44,7 @@ public final class AckLedger implements AutoCloseable {
    * @throws LogRefusedException if the file is corrupt
    */
   public static AckLedger open(Path directory) throws LogRefusedException {
-    return new AckLedger(SlotFile.open(directory.resolve(FILE), encodeInitialState()));
+    return new AckLedger(SlotFile.open(directory.resolve(FILE), encodeNothingAcknowledged()));
   }
 
   /**
@@ -101,7 +101,7 @@ public final class AckLedger implements AutoCloseable {
     durable = isLogSynced;
   }
 
-  private static byte[] encodeInitialState() {
+  private static byte[] encodeNothingAcknowledged() {
     return encode(0, 0, /* durable= */ false);
   }
 

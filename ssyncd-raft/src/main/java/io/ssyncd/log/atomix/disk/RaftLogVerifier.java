@@ -46,7 +46,7 @@ public final class RaftLogVerifier {
     try {
       LogScanResult scan = LogScanResult.scan(directory, prefix, maxEntryBytes, snapshotIndex);
       if (scan.lastIndex() < acks.acknowledgedIndex()) {
-        failOrWarnAboutLostAcknowledgedEntries(scan, acks);
+        failIfLostEntriesWereSyncedElseWarn(scan, acks);
       }
       if (scan.firstIndex() > snapshotIndex + 1) {
         throw new LogRefusedException(
@@ -83,7 +83,7 @@ public final class RaftLogVerifier {
     }
   }
 
-  private void failOrWarnAboutLostAcknowledgedEntries(LogScanResult scan, AckLedger acks)
+  private void failIfLostEntriesWereSyncedElseWarn(LogScanResult scan, AckLedger acks)
       throws LogRefusedException, IOException {
     String problem =
         String.format(

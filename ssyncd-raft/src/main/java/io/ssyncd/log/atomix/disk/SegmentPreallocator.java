@@ -52,7 +52,7 @@ public final class SegmentPreallocator implements AutoCloseable {
   private long zeroedTo;
 
   /**
-   * Creates an instance that is usable only after {@link #zeroStaleBytesAfterLogEnd}.
+   * Creates an instance that is usable only after {@link #zeroStaleBytesAfterLogEndIfAny}.
    *
    * @param prefix the prefix of the segment file names, which have the form {@code
    *     prefix-NUMBER.log}
@@ -71,11 +71,11 @@ public final class SegmentPreallocator implements AutoCloseable {
    * @return whether there were stale bytes, in which case the caller must sync before the next
    *     append
    */
-  public boolean zeroStaleBytesAfterLogEnd() throws IOException {
+  public boolean zeroStaleBytesAfterLogEndIfAny() throws IOException {
     Map.Entry<Long, Path> newest = SegmentFiles.findNewestSegment(directory, prefix);
     SegmentFile found = SegmentFile.read(newest.getValue(), newest.getKey(), maxEntryBytes);
-    openSegment(newest.getKey(), newest.getValue(), found.endOffset());
-    long staleDataEnd = findEndOfStaleData(newest.getValue(), found.endOffset());
+    switchToSegment(newest.getKey(), newest.getValue(), found.endOffset());
+    long staleDataEnd = findEndOfLastNonZeroBlock(newest.getValue(), found.endOffset());
     writeZerosUpToOffset(staleDataEnd);
     return staleDataEnd > found.endOffset();
   }
@@ -85,7 +85,7 @@ public final class SegmentPreallocator implements AutoCloseable {
    * rest of the file is zero. The file is read backwards to avoid kernel read-ahead. Read-ahead
    * caches the file in large units, and every later sync would have to write back an entire unit.
    */
-  private long findEndOfStaleData(Path file, long startOffset) throws IOException {
+  private long findEndOfLastNonZeroBlock(Path file, long startOffset) throws IOException {
     ByteBuffer read = ByteBuffer.allocateDirect(READ_BYTES);
     try (FileChannel in = FileChannel.open(file, StandardOpenOption.READ)) {
       for (long end = in.size(); end > startOffset; end -= read.limit()) {
@@ -103,7 +103,8 @@ public final class SegmentPreallocator implements AutoCloseable {
     return startOffset;
   }
 
-  private void openSegment(long newSegmentNumber, Path file, long endOffset) throws IOException {
+  private void switchToSegment(long newSegmentNumber, Path file, long endOffset)
+      throws IOException {
     close();
     // Remove the group and other permissions from the segment file, because Atomix creates it
     // world-readable.
@@ -155,7 +156,7 @@ public final class SegmentPreallocator implements AutoCloseable {
   public void onAppended(int entryBytes) throws IOException {
     Path next = SegmentFiles.segmentPath(directory, prefix, segmentNumber + 1);
     if (Files.exists(next)) {
-      openSegment(segmentNumber + 1, next, SegmentFile.HEADER_BYTES);
+      switchToSegment(segmentNumber + 1, next, SegmentFile.HEADER_BYTES);
     }
     position += SegmentFile.ENTRY_HEADER_BYTES + entryBytes;
     zeroedTo = Math.max(zeroedTo, position);

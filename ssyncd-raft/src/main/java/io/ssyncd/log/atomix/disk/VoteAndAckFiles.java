@@ -25,8 +25,8 @@ public record VoteAndAckFiles(VoteLedger votes, AckLedger acks) implements AutoC
    * @throws LogRefusedException if a file is corrupt, or is missing although a log exists
    */
   public static VoteAndAckFiles open(Path directory) throws LogRefusedException {
-    requireFileIfLogExists(directory, VoteLedger.FILE);
-    requireFileIfLogExists(directory, AckLedger.FILE);
+    requireVoteOrAckFileIfLogExists(directory, VoteLedger.FILE);
+    requireVoteOrAckFileIfLogExists(directory, AckLedger.FILE);
     VoteLedger votes = VoteLedger.open(directory);
     try {
       return new VoteAndAckFiles(votes, AckLedger.open(directory));
@@ -41,7 +41,7 @@ public record VoteAndAckFiles(VoteLedger votes, AckLedger acks) implements AutoC
    * exist. Both files are created before the first segment, so a missing file means that data was
    * lost.
    */
-  private static void requireFileIfLogExists(Path directory, String name)
+  private static void requireVoteOrAckFileIfLogExists(Path directory, String name)
       throws LogRefusedException {
     try (DirectoryStream<Path> logs = Files.newDirectoryStream(directory, "*.log")) {
       if (!DiskErrors.isAccessible(directory.resolve(name)) && logs.iterator().hasNext()) {

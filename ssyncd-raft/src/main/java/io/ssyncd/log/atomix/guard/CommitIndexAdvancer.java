@@ -33,6 +33,6 @@ public final class CommitIndexAdvancer {
     if (context.getCommitIndex() < context.getLogWriter().getLastIndex()) {
       appends.commitReplicatedEntries();
     }
-    lastContact.recordOwnCommitAsLeader(context.getTerm(), context.getCommitIndex());
+    lastContact.recordLocalCommitIndexAsLeader(context.getTerm(), context.getCommitIndex());
   }
 }

@@ -62,7 +62,7 @@ public final class CommitIndexNotifier {
    * Sends the commit index to the followers that have not received it yet. Called on the Raft
    * thread after the commit index advances.
    */
-  public void onCommit() {
+  public void sendCommitIndexToFollowers() {
     if (context.getRole() != RaftServer.Role.LEADER) {
       return;
     }
@@ -76,19 +76,19 @@ public final class CommitIndexNotifier {
         sentCommitIndexes.put(name, index);
         var unused =
             send.apply(name, request)
-                .whenComplete((response, error) -> onRequestCompleted(name, index, error));
+                .whenComplete((response, error) -> onCommitIndexSendCompleted(name, index, error));
       }
     }
   }
 
-  private void onRequestCompleted(
+  private void onCommitIndexSendCompleted(
       MemberId member, long sentCommitIndex, @Nullable Throwable error) {
     membersInFlight.remove(member);
     if (error != null) {
       log.debug(
           "Cannot send the commit index to {}. The next heartbeat will carry it.", member, error);
     } else if (latestCommitIndex > sentCommitIndex) {
-      context.getThreadContext().execute(this::onCommit);
+      context.getThreadContext().execute(this::sendCommitIndexToFollowers);
     }
   }
 

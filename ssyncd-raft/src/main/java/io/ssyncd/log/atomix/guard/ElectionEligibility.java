@@ -22,17 +22,17 @@ import java.util.function.Supplier;
 
 /**
  * Decides whether this member has joined its cluster, may vote, and may stand for election. It also
- * gives {@link GuardedProtocol} access to the other safety checks on Raft messages, such as {@link
- * LogGapGuard}. The methods that return futures may be called from any thread, and do their work on
- * the Raft thread.
+ * gives {@link SafetyEnforcingRaftProtocol} access to the other safety checks on Raft messages,
+ * such as {@link LogGapGuard}. The methods that return futures may be called from any thread, and
+ * do their work on the Raft thread.
  */
 public final class ElectionEligibility {
   private final RaftContext context;
-  private final ConfigurationTracker configurations;
+  private final RaftConfigurationTracker configurations;
   private final LostLogGuard lostLog;
   private final BooleanSupplier isRemoved;
   private final LogGapGuard gapGuard;
-  private final LogPrefixGuard prefixGuard;
+  private final EntriesBeforeLogStartFilter prefixGuard;
   private final StaleResponseFilter staleResponses;
   private final SuccessorCatchUpWaiter transferCatchUp;
   private final LeaderAppenderAccess appends;
@@ -47,7 +47,7 @@ public final class ElectionEligibility {
    */
   public ElectionEligibility(
       RaftContext context,
-      ConfigurationTracker configurations,
+      RaftConfigurationTracker configurations,
       LostLogGuard lostLog,
       BooleanSupplier isRemoved,
       CommitIndexNotifier commitNotifier,
@@ -57,7 +57,7 @@ public final class ElectionEligibility {
     this.lostLog = lostLog;
     this.isRemoved = isRemoved;
     this.gapGuard = new LogGapGuard(context);
-    this.prefixGuard = new LogPrefixGuard(context);
+    this.prefixGuard = new EntriesBeforeLogStartFilter(context);
     this.staleResponses = new StaleResponseFilter(context);
     this.transferCatchUp = new SuccessorCatchUpWaiter(context);
     this.appends = new LeaderAppenderAccess(context);
@@ -65,15 +65,15 @@ public final class ElectionEligibility {
     this.stickiness = new LeaderStickiness(context, lastContact);
   }
 
-  ConfigurationTracker configurationTracker() {
+  RaftConfigurationTracker configurationTracker() {
     return configurations;
   }
 
-  LogGapGuard gapGuard() {
+  LogGapGuard logGapGuard() {
     return gapGuard;
   }
 
-  LogPrefixGuard prefixGuard() {
+  EntriesBeforeLogStartFilter logPrefixGuard() {
     return prefixGuard;
   }
 
@@ -93,7 +93,7 @@ public final class ElectionEligibility {
     return commitNotifier;
   }
 
-  boolean hasJoined() {
+  boolean hasJoinedCluster() {
     return configurations.hasConfiguration();
   }
 
@@ -150,16 +150,16 @@ public final class ElectionEligibility {
    * Makes a follower use a Raft configuration as soon as it is appended, without waiting for the
    * commit (Raft paper, section 6).
    */
-  CompletableFuture<AppendResponse> adoptAppendedConfiguration(
+  CompletableFuture<AppendResponse> applyConfigurationsIfAppendSucceeded(
       AppendRequest request, AppendResponse response) {
     if (!isOk(response)
         || !response.succeeded()
-        || !ConfigurationTracker.containsConfiguration(request.entries())) {
+        || !RaftConfigurationTracker.containsConfiguration(request.entries())) {
       return CompletableFuture.completedFuture(response);
     }
     return callOnRaftThread(
         () -> {
-          configurations.adoptAppendedConfigurations(request);
+          configurations.applyAppendedConfigurations(request);
           return response;
         });
   }
@@ -189,7 +189,7 @@ public final class ElectionEligibility {
         });
   }
 
-  CompletableFuture<ConfigureResponse> reconcileAndPersistConfiguration(
+  CompletableFuture<ConfigureResponse> rollBackIfNeededAndPersistConfiguration(
       ConfigureRequest request, ConfigureResponse response) {
     return callOnRaftThread(
         () -> {

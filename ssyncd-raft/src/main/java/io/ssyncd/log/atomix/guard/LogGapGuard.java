@@ -23,7 +23,7 @@ final class LogGapGuard {
   }
 
   /** Returns whether this member lacks entries that precede the entries in the append request. */
-  boolean hasGapBefore(AppendRequest request) {
+  boolean lacksEntriesPreceding(AppendRequest request) {
     // A gap is possible only if prevLogTerm is 0 and prevLogIndex is not. The leader sends such a
     // request if compaction has deleted its entry at prevLogIndex. Without that entry's term, the
     // follower cannot run Raft's log matching check.
@@ -51,7 +51,7 @@ final class LogGapGuard {
    * Converts a successful append response into a rejection that reports an empty log. A failed
    * response is returned unchanged.
    */
-  static AppendResponse toRejectionReportingEmptyLog(AppendResponse response) {
+  static AppendResponse replaceSuccessWithEmptyLogRejection(AppendResponse response) {
     return response.succeeded()
         ? AppendResponse.builder()
             .withStatus(response.status())

@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs one round of pre-votes (Ongaro's dissertation, section 9.6) for a follower whose Atomix
- * election timer has stopped, see {@link LivenessWatchdog}. Runs on the Raft thread.
+ * election timer has stopped, see {@link RaftStallWatchdog}. Runs on the Raft thread.
  */
 final class PreVote {
   private static final Logger log = LoggerFactory.getLogger(PreVote.class);

@@ -96,10 +96,11 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
     var unused =
         context
             .executor()
-            .schedule(() -> onTimeout(context, millis), millis, TimeUnit.MILLISECONDS);
+            .schedule(
+                () -> closeIfHandshakeUnfinished(context, millis), millis, TimeUnit.MILLISECONDS);
   }
 
-  private void onTimeout(ChannelHandlerContext context, long millis) {
+  private void closeIfHandshakeUnfinished(ChannelHandlerContext context, long millis) {
     if (done) {
       return;
     }
@@ -199,7 +200,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       // not allowed.
       boolean authenticated = exchange == null || exchange.isPeerAuthenticated();
       HandshakeResponse untrustedResponse =
-          handshakeResponse.isNotAMember()
+          handshakeResponse.isRejectedAsNonMember()
               ? ADDRESS_NOT_ALLOWED
               : HandshakeResponse.rejection(handshakeResponse.text());
       closeAfterRejection(context, authenticated ? handshakeResponse : untrustedResponse);

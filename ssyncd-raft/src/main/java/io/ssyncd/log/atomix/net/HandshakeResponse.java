@@ -41,7 +41,7 @@ record HandshakeResponse(int code, String text) {
   }
 
   /** Returns whether the handshake was rejected because the requester is not a member. */
-  boolean isNotAMember() {
+  boolean isRejectedAsNonMember() {
     return code == 2;
   }
 

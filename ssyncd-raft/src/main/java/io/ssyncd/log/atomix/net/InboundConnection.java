@@ -77,7 +77,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
         .pipeline()
         .addLast(
             "first",
-            new TlsMismatchDetector(tls != null, () -> onFirstBytes(channel), this::onTlsMismatch))
+            new TlsMismatchDetector(
+                tls != null, () -> enterHandshakeStage(channel), this::onOnlyOneSideUsesTls))
         .addLast(
             "split", new LengthFieldBasedFrameDecoder(HandshakeRequest.MAX_BYTES + 2, 0, 2, 0, 2));
     if (key != null) {
@@ -88,8 +89,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     channel.pipeline().addLast("requests", this);
   }
 
-  private void onFirstBytes(Channel channel) {
-    connectionLimiter.onFirstBytes(channel);
+  private void enterHandshakeStage(Channel channel) {
+    connectionLimiter.moveToHandshakeStage(channel);
     if (tls != null) {
       channel.pipeline().addAfter("first", "tls", tls.newServerHandler(channel.alloc()));
     }
@@ -120,7 +121,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
                 TimeUnit.MILLISECONDS);
   }
 
-  private void onTlsMismatch(ChannelHandlerContext context, String reason) {
+  private void onOnlyOneSideUsesTls(ChannelHandlerContext context, String reason) {
     handshakeAbandoned = true;
     counters.tlsMismatches.increment();
     rejectedPeerLog.warn(context.channel(), reason);
@@ -193,7 +194,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
               new JoinRequestHandler(activeJoinService, handshake.from(), rejectedPeerLog));
       return;
     }
-    HandshakeResponse refusal = findRejection(context.channel(), handshake);
+    HandshakeResponse refusal = rejectionIfHandshakeNotAllowed(context.channel(), handshake);
     if (refusal != null) {
       counters.rejectedHandshakes.increment();
       sendRejectionAndClose(context, refusal);
@@ -228,7 +229,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
             .addListener(ChannelFutureListener.CLOSE);
   }
 
-  private @Nullable HandshakeResponse findRejection(Channel channel, HandshakeRequest handshake) {
+  private @Nullable HandshakeResponse rejectionIfHandshakeNotAllowed(
+      Channel channel, HandshakeRequest handshake) {
     if (handshake.isJoinRequest()) {
       return HandshakeResponse.rejection(
           identity.self() + " does not accept join requests at present");
@@ -291,7 +293,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       logAndClose(context, peer + " is no longer a member of this cluster");
       return;
     }
-    long delay = partitionFilter.delayMillis(peer, identity.self());
+    long delay = partitionFilter.simulatedMessageDelayMillis(peer, identity.self());
     if (delay == 0) {
       dispatchRequest(context, peer, frame);
     } else {

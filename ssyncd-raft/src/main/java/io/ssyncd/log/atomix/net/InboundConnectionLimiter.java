@@ -48,19 +48,19 @@ final class InboundConnectionLimiter {
 
   /** Registers a newly accepted connection, and evicts another one if the limit is reached. */
   void onAccepted(Channel channel) {
-    closeEvicted(addAndReturnEvictedConnection(channel, silent));
+    closeEvicted(addToStageAndReturnEvicted(channel, silent));
   }
 
   /** Moves a connection to the handshake stage when its first bytes arrive. */
-  void onFirstBytes(Channel channel) {
-    closeEvicted(markHandshakingAndReturnEvicted(channel));
+  void moveToHandshakeStage(Channel channel) {
+    closeEvicted(moveToHandshakeStageAndReturnEvicted(channel));
   }
 
-  private synchronized @Nullable Channel markHandshakingAndReturnEvicted(Channel channel) {
-    return silent.remove(channel) ? addAndReturnEvictedConnection(channel, handshaking) : null;
+  private synchronized @Nullable Channel moveToHandshakeStageAndReturnEvicted(Channel channel) {
+    return silent.remove(channel) ? addToStageAndReturnEvicted(channel, handshaking) : null;
   }
 
-  private synchronized @Nullable Channel addAndReturnEvictedConnection(
+  private synchronized @Nullable Channel addToStageAndReturnEvicted(
       Channel channel, List<Channel> connectionsInSameStage) {
     Channel evicted = null;
     if (connectionsInSameStage.size() == MAX_UNAUTHENTICATED_PER_STAGE) {

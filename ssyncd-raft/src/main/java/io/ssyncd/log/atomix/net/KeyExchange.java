@@ -86,7 +86,7 @@ final class KeyExchange {
     }
   }
 
-  private static byte[] readExactlyRemainingBytes(ByteBuf in, int expectedLength) {
+  private static byte[] readLastFieldOfExactLength(ByteBuf in, int expectedLength) {
     if (in.readableBytes() != expectedLength) {
       throw new IllegalArgumentException(
           "the shared-key handshake ends with "
@@ -145,7 +145,7 @@ final class KeyExchange {
       byte[] nonce = peerNonce;
       if (nonce == null) {
         requireMessageType(in, NONCE);
-        byte[] receivedNonce = readExactlyRemainingBytes(in, NONCE_BYTES);
+        byte[] receivedNonce = readLastFieldOfExactLength(in, NONCE_BYTES);
         peerNonce = receivedNonce;
         return encodeMessage(
             allocator,
@@ -153,7 +153,7 @@ final class KeyExchange {
             computeSharedKeyProof(key, CLIENT_PROOF_LABEL, hello, ownNonce, receivedNonce));
       }
       requireMessageType(in, PROOF);
-      byte[] receivedProof = readExactlyRemainingBytes(in, SharedKey.PROOF_BYTES);
+      byte[] receivedProof = readLastFieldOfExactLength(in, SharedKey.PROOF_BYTES);
       peerAuthenticated =
           MessageDigest.isEqual(
               receivedProof,
@@ -187,7 +187,7 @@ final class KeyExchange {
               HandshakeRequest.readText(in),
               HandshakeRequest.readText(in),
               HandshakeRequest.readText(in));
-      this.peerNonce = readExactlyRemainingBytes(in, NONCE_BYTES);
+      this.peerNonce = readLastFieldOfExactLength(in, NONCE_BYTES);
     }
 
     HandshakeRequest clientHandshakeRequest() {
@@ -201,7 +201,7 @@ final class KeyExchange {
     /** Returns whether the message contains a valid proof that the client has the shared key. */
     boolean verifyClientHasSharedKey(ByteBuf in) {
       requireMessageType(in, PROOF);
-      byte[] receivedProof = readExactlyRemainingBytes(in, SharedKey.PROOF_BYTES);
+      byte[] receivedProof = readLastFieldOfExactLength(in, SharedKey.PROOF_BYTES);
       return MessageDigest.isEqual(
           receivedProof,
           computeSharedKeyProof(key, CLIENT_PROOF_LABEL, hello, peerNonce, ownNonce));

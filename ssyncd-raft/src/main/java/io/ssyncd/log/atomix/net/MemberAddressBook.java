@@ -18,7 +18,7 @@ final class MemberAddressBook {
     return members;
   }
 
-  void replace(Map<String, TransportIdentity.MemberEndpoint> newMembers) {
+  void replaceAllMembers(Map<String, TransportIdentity.MemberEndpoint> newMembers) {
     members = Map.copyOf(newMembers);
   }
 

@@ -140,7 +140,7 @@ final class OutboundConnection {
       }
     }
     if (open != null) {
-      write(open, request);
+      sendRequestIfNotYetSent(open, request);
     }
     return request.response();
   }
@@ -277,26 +277,26 @@ final class OutboundConnection {
       return;
     }
     if (previousChannel != null) {
-      closeAfterDrain(previousChannel);
+      closeAfterGracePeriod(previousChannel);
     }
     counters.connects.increment();
     rejections.clearRejection(peerName);
     log.debug("{} is connected to {}.", identity.self(), peerName);
-    pending.all().forEach(request -> write(newChannel, request));
+    pending.all().forEach(request -> sendRequestIfNotYetSent(newChannel, request));
   }
 
   /**
    * Closes the old connection some time after a new one has replaced it, so that outstanding
    * responses can still arrive.
    */
-  private static void closeAfterDrain(Channel previousChannel) {
+  private static void closeAfterGracePeriod(Channel previousChannel) {
     var unused =
         previousChannel
             .eventLoop()
             .schedule(() -> Channels.close(previousChannel), DRAIN_MILLIS, TimeUnit.MILLISECONDS);
   }
 
-  private void write(Channel openChannel, PendingRequest request) {
+  private void sendRequestIfNotYetSent(Channel openChannel, PendingRequest request) {
     if (!request.written().compareAndSet(false, true)
         || !partitionFilter.allowsMessage(identity.self(), peerName)) {
       return;
@@ -333,7 +333,7 @@ final class OutboundConnection {
    */
   void checkTimeouts() {
     long now = System.nanoTime();
-    boolean unresponsive = pending.failOverdueAndDetectDeadConnection(now, lastContactNanos);
+    boolean unresponsive = pending.failOverdueAndCheckPeerUnresponsive(now, lastContactNanos);
     Channel dead = null;
     synchronized (lock) {
       if (unresponsive && ready) {
@@ -465,7 +465,7 @@ final class OutboundConnection {
 
     @Override
     public void onRejectedByPeer(HandshakeResponse response) {
-      if (response.isNotAMember() || response.isClusterDissolved()) {
+      if (response.isRejectedAsNonMember() || response.isClusterDissolved()) {
         rejections.recordRejection(peerName, response);
       }
       onFailed("the peer refused the connection: " + response.text());
@@ -482,7 +482,7 @@ final class OutboundConnection {
     @Override
     protected void channelRead0(ChannelHandlerContext context, ByteBuf in) {
       TransportFrame frame = TransportFrame.decode(in);
-      long delay = partitionFilter.delayMillis(peerName, identity.self());
+      long delay = partitionFilter.simulatedMessageDelayMillis(peerName, identity.self());
       if (delay == 0) {
         onFrame(frame);
       } else {

@@ -16,7 +16,7 @@ public interface PartitionFilter {
    * Returns the simulated delay in milliseconds before a received message is processed. Different
    * delays can reorder messages.
    */
-  default long delayMillis(String from, String to) {
+  default long simulatedMessageDelayMillis(String from, String to) {
     return 0;
   }
 }

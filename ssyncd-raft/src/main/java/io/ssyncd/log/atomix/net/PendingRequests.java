@@ -68,7 +68,7 @@ final class PendingRequests {
    * @return whether nothing has arrived since a failed request was sent, which suggests a dead
    *     connection
    */
-  boolean failOverdueAndDetectDeadConnection(long now, long lastContactNanos) {
+  boolean failOverdueAndCheckPeerUnresponsive(long now, long lastContactNanos) {
     boolean unresponsive = false;
     for (PendingRequest request : pending.values()) {
       if (now - request.deadlineNanos() >= 0) {

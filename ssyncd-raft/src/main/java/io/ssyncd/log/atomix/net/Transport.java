@@ -149,7 +149,7 @@ public final class Transport {
    */
   public synchronized void setMembers(Map<String, TransportIdentity.MemberEndpoint> newMembers) {
     Map<String, TransportIdentity.MemberEndpoint> before = addressBook.members();
-    addressBook.replace(newMembers);
+    addressBook.replaceAllMembers(newMembers);
     allowlist.refreshAddresses();
     for (String member : newMembers.keySet()) {
       OutboundConnection known = outgoing.get(member);
@@ -196,8 +196,8 @@ public final class Transport {
    * Returns one peer's explanation of why it does not accept this host as a cluster member. Returns
    * null if no peer's latest handshake response was such a rejection.
    */
-  public @Nullable String reasonPeerRejectedThisHostAsNonMember() {
-    return rejections.describeAnyRejectionByPeer();
+  public @Nullable String membershipRejectionReason() {
+    return rejections.describeOneRejection();
   }
 
   /** Returns why there is no connection to the member, or null if it is connected or unknown. */

@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix.peers;
 
 import io.ssyncd.log.ClockOffset;
-import io.ssyncd.log.atomix.base.ProbeHistory;
+import io.ssyncd.log.atomix.base.MemberLinkProbeHistory;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -13,8 +13,8 @@ public final class RaftPeer {
   final String name;
 
   private final ClockSamples clock = new ClockSamples();
-  private final ProbeHistory responses = new ProbeHistory();
-  private final ProbeHistory requests = new ProbeHistory();
+  private final MemberLinkProbeHistory responses = new MemberLinkProbeHistory();
+  private final MemberLinkProbeHistory requests = new MemberLinkProbeHistory();
   private byte @Nullable [] statusMessage;
   private boolean probeInFlight;
 
@@ -31,7 +31,7 @@ public final class RaftPeer {
     return allowed;
   }
 
-  synchronized void finishProbe() {
+  synchronized void clearProbeInFlight() {
     probeInFlight = false;
   }
 
@@ -66,16 +66,16 @@ public final class RaftPeer {
    * Returns whether the peer responds to this member's probes, while the peer's own probes do not
    * arrive.
    */
-  synchronized boolean isOnlyInboundDirectionBlocked() {
-    return responses.isWorkingWhileOppositeDirectionFails(requests, System.nanoTime());
+  synchronized boolean isBlockedOnlyFromPeer() {
+    return responses.isOnlyWorkingDirection(requests, System.nanoTime());
   }
 
   /**
    * Returns whether the peer's probes arrive, while the peer does not respond to this member's
    * probes.
    */
-  public synchronized boolean isOnlyOutboundDirectionBlocked() {
-    return requests.isWorkingWhileOppositeDirectionFails(responses, System.nanoTime());
+  public synchronized boolean isBlockedOnlyTowardsPeer() {
+    return requests.isOnlyWorkingDirection(responses, System.nanoTime());
   }
 
   /**

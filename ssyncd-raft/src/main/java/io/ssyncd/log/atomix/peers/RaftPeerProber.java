@@ -81,11 +81,11 @@ public final class RaftPeerProber {
     transport.unregisterHandler(TAKEOVER_SUBJECT);
   }
 
-  public void setOwnStatusMessage(byte[] newStatusMessage) {
+  public void setLocalStatusMessage(byte[] newStatusMessage) {
     statusMessage = newStatusMessage.clone();
   }
 
-  public byte[] ownStatusMessage() {
+  public byte[] localStatusMessage() {
     return statusMessage.clone();
   }
 
@@ -105,7 +105,7 @@ public final class RaftPeerProber {
    */
   public List<String> membersUnableToReachThisMember() {
     return peers.values().stream()
-        .filter(RaftPeer::isOnlyInboundDirectionBlocked)
+        .filter(RaftPeer::isBlockedOnlyFromPeer)
         .map(peer -> peer.name)
         .sorted()
         .toList();
@@ -139,7 +139,7 @@ public final class RaftPeerProber {
 
   private void onProbeResponse(RaftPeer peer, byte @Nullable [] bytes, @Nullable Throwable error) {
     long returned = monotonicMicros();
-    peer.finishProbe();
+    peer.clearProbeInFlight();
     if (bytes == null) {
       log.trace("{} did not respond to a probe.", peer.name, error);
       return;

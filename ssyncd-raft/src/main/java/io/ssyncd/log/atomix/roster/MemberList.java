@@ -83,7 +83,7 @@ public record MemberList(long index, SortedMap<String, MemberAddress> members) {
   public static MemberList decode(byte[] bytes) {
     FieldReader from = new FieldReader("the member list", bytes, MAX_BYTES).requireVersion(VERSION);
     MemberList memberList = new MemberList(from.readI64(), from.readMembers());
-    from.requireEnd();
+    from.requireNoTrailingBytes();
     return memberList;
   }
 }

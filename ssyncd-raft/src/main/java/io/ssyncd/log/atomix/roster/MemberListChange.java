@@ -67,7 +67,7 @@ public sealed interface MemberListChange {
               throw new IllegalArgumentException(
                   "the membership change code " + code + " is unknown");
         };
-    from.requireEnd();
+    from.requireNoTrailingBytes();
     return change;
   }
 }

@@ -3,9 +3,9 @@ package io.ssyncd.log.atomix.server;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.ssyncd.log.atomix.base.ServerThread;
 import io.ssyncd.log.atomix.codec.LastEntry;
-import io.ssyncd.log.atomix.guard.ConfigurationTracker;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
-import io.ssyncd.log.atomix.roster.ClusterInfo;
+import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
+import io.ssyncd.log.atomix.roster.ClusterStateResponse;
 import io.ssyncd.log.atomix.roster.LostLogGuard;
 import io.ssyncd.log.atomix.roster.Membership;
 import java.util.concurrent.CompletableFuture;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterJoiner {
   private final RaftContext context;
   private final ServerThread thread;
-  private final ConfigurationTracker configurations;
+  private final RaftConfigurationTracker configurations;
   private final LostLogGuard lostLog;
   private final ElectionEligibility eligibility;
   private final Membership membership;
@@ -30,7 +30,7 @@ public final class ClusterJoiner {
   public ClusterJoiner(
       RaftContext context,
       ServerThread thread,
-      ConfigurationTracker configurations,
+      RaftConfigurationTracker configurations,
       LostLogGuard lostLog,
       ElectionEligibility eligibility,
       Membership membership,
@@ -63,7 +63,7 @@ public final class ClusterJoiner {
    * @param term the highest known term
    */
   public void joinOrFormCluster(
-      ClusterInfo.@Nullable RaftConfiguration existingConfiguration,
+      ClusterStateResponse.@Nullable RaftConfiguration existingConfiguration,
       LastEntry catchUpTarget,
       long term) {
     thread.execute(
@@ -75,7 +75,7 @@ public final class ClusterJoiner {
             lostLog.persistCatchUpTarget(catchUpTarget);
           }
           context.setTerm(term);
-          configurations.adoptConfiguration(
+          configurations.applyAndPersistConfiguration(
               existingConfiguration == null
                   ? configurations.initialConfiguration()
                   : existingConfiguration.toConfiguration());
@@ -85,19 +85,20 @@ public final class ClusterJoiner {
   }
 
   /** Returns the cluster state to report to a member that has no Raft log. */
-  public CompletableFuture<ClusterInfo> clusterInfo() {
+  public CompletableFuture<ClusterStateResponse> clusterInfo() {
     return eligibility.callOnRaftThread(
         () -> {
           LastEntry end = eligibility.lastLogEntry();
           boolean hasData =
               end.index() > 0 || context.getSnapshotStore().getCurrentSnapshot() != null;
-          return new ClusterInfo(
+          return new ClusterStateResponse(
               hasData && hasJoined(),
               context.getTerm(),
               end,
               hasJoined()
-                  ? ClusterInfo.RaftConfiguration.of(context.getCluster().getConfiguration())
-                  : ClusterInfo.RaftConfiguration.NONE,
+                  ? ClusterStateResponse.RaftConfiguration.of(
+                      context.getCluster().getConfiguration())
+                  : ClusterStateResponse.RaftConfiguration.NONE,
               membership.memberList());
         });
   }

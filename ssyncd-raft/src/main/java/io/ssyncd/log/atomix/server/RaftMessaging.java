@@ -101,19 +101,19 @@ public final class RaftMessaging implements ClusterCommunicationService {
   @Override
   public <M> void broadcast(
       String subject, M message, Function<M, byte[]> encoder, boolean reliable) {
-    throw unsupportedException();
+    throw unsupportedMessagingMethodException();
   }
 
   @Override
   public <M> void broadcastIncludeSelf(
       String subject, M message, Function<M, byte[]> encoder, boolean reliable) {
-    throw unsupportedException();
+    throw unsupportedMessagingMethodException();
   }
 
   @Override
   public <M> void multicast(
       String subject, M message, Function<M, byte[]> encoder, Set<MemberId> to, boolean reliable) {
-    throw unsupportedException();
+    throw unsupportedMessagingMethodException();
   }
 
   @Override
@@ -123,7 +123,7 @@ public final class RaftMessaging implements ClusterCommunicationService {
       Function<M, R> handler,
       Function<R, byte[]> encoder,
       Executor executor) {
-    throw unsupportedException();
+    throw unsupportedMessagingMethodException();
   }
 
   @Override
@@ -132,10 +132,10 @@ public final class RaftMessaging implements ClusterCommunicationService {
       Function<byte[], M> decoder,
       BiConsumer<MemberId, M> handler,
       Executor executor) {
-    throw unsupportedException();
+    throw unsupportedMessagingMethodException();
   }
 
-  private static UnsupportedOperationException unsupportedException() {
+  private static UnsupportedOperationException unsupportedMessagingMethodException() {
     return new UnsupportedOperationException(
         "Atomix called a messaging method that ssyncd's Raft transport does not implement");
   }

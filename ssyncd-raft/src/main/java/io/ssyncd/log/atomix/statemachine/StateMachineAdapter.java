@@ -88,10 +88,10 @@ public final class StateMachineAdapter {
   }
 
   /**
-   * Handles Atomix's request for a snapshot. If {@link #captureStateWithoutWriting} triggered the
-   * request, the state is only captured in memory, to be written later. Otherwise the state is
-   * written immediately, which happens when Atomix takes its own snapshot because the disk is
-   * almost full.
+   * Handles Atomix's request for a snapshot. If {@link #captureStateForLaterSnapshotWrite}
+   * triggered the request, the state is only captured in memory, to be written later. Otherwise the
+   * state is written immediately, which happens when Atomix takes its own snapshot because the disk
+   * is almost full.
    */
   void writeSnapshotNowOrCaptureForLater(BufferOutput<?> to) {
     halt.throwIfHalted();
@@ -110,7 +110,7 @@ public final class StateMachineAdapter {
    * @param triggerAtomixSnapshot asks Atomix for a snapshot on the state machine's thread, which
    *     makes Atomix call {@link #writeSnapshotNowOrCaptureForLater}
    */
-  public CapturedState captureStateWithoutWriting(Runnable triggerAtomixSnapshot) {
+  public CapturedState captureStateForLaterSnapshotWrite(Runnable triggerAtomixSnapshot) {
     deferWriting = true;
     try {
       triggerAtomixSnapshot.run();

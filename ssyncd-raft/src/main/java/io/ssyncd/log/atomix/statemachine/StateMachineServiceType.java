@@ -42,7 +42,7 @@ public final class StateMachineServiceType implements PrimitiveType, PrimitiveTy
    * ssyncd's service and carry an empty service configuration. Any other configuration is unsafe,
    * because every member would deserialise it without length checks.
    */
-  public static boolean isValidSessionRequest(OpenSessionRequest request) {
+  public static boolean isValidAtomixOpenSessionRequest(OpenSessionRequest request) {
     return NAME.equals(request.serviceName()) && Arrays.equals(CONFIG, request.serviceConfig());
   }
 

@@ -41,7 +41,7 @@ public final class AckRecordingDisk implements LogSyncer.FsyncTarget {
    * acknowledged. The entries may not be on disk, so the stored index does not guarantee that they
    * survive a power failure.
    */
-  public void recordAcknowledgedIndexIfFsyncDisabled() throws IOException {
+  public void storeLastIndexAsAckedIfFsyncDisabled() throws IOException {
     if (disk == null) {
       sync();
     }

@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix.storage;
 
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
-import io.ssyncd.log.atomix.base.LogCounters;
+import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -20,7 +20,7 @@ public final class LogSyncer {
   private final @Nullable FsyncTarget disk;
   private final Executor thread;
   private final FatalErrorHandler halt;
-  private final LogCounters counters;
+  private final RaftLogEventCounters counters;
   private boolean dirty;
   private @Nullable CompletableFuture<Void> running;
   private @Nullable CompletableFuture<Void> next;
@@ -42,7 +42,10 @@ public final class LogSyncer {
    * @param thread runs the syncs, one at a time
    */
   public LogSyncer(
-      @Nullable FsyncTarget disk, Executor thread, FatalErrorHandler halt, LogCounters counters) {
+      @Nullable FsyncTarget disk,
+      Executor thread,
+      FatalErrorHandler halt,
+      RaftLogEventCounters counters) {
     this.disk = disk;
     this.thread = thread;
     this.halt = halt;

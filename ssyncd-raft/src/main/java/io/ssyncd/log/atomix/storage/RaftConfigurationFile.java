@@ -23,10 +23,10 @@ import org.slf4j.LoggerFactory;
  * Validates and repairs the file in which Atomix 3.1.12 stores the Raft configuration (MetaStore),
  * before Atomix reads it.
  *
- * <p>Atomix overwrites its file in place and without a checksum, so {@link ConfigurationStore}
- * keeps a checksummed backup. If the two differ, Atomix's file is restored from the backup. A data
- * directory from an earlier release has no backup. The backup is then created from Atomix's file,
- * after a plausibility check.
+ * <p>Atomix overwrites its file in place and without a checksum, so {@link
+ * ChecksummedRaftConfigurationStore} keeps a checksummed backup. If the two differ, Atomix's file
+ * is restored from the backup. A data directory from an earlier release has no backup. The backup
+ * is then created from Atomix's file, after a plausibility check.
  *
  * <p>The file format is {@code 1 u8 | length i32 | the serialised configuration}.
  */

@@ -30,7 +30,7 @@ public final class ReaderSafeCompaction {
     for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
       moveReaderToSegmentOfNextEntry(member.getLogReader());
     }
-    compactedSegments.renameAndEmptySegmentsBefore(index);
+    compactedSegments.renameAndEmptySegmentsBeforeIndex(index);
     context.getLog().compact(index);
   }
 

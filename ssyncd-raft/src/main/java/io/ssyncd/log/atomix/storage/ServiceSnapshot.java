@@ -28,7 +28,7 @@ final class ServiceSnapshot {
           Serializer.using(service.serviceType().namespace()).encode(service.serviceConfig());
       writer.writeInt(config.length);
       writer.writeBytes(config);
-      capturedState = replica.captureStateWithoutWriting(() -> service.takeSnapshot(writer));
+      capturedState = replica.captureStateForLaterSnapshotWrite(() -> service.takeSnapshot(writer));
       atomixHeader = new byte[buffer.position()];
       buffer.flip().read(atomixHeader);
     }

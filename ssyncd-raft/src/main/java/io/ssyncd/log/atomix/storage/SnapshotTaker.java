@@ -35,9 +35,9 @@ import org.slf4j.LoggerFactory;
  * <p>A snapshot has three steps:
  *
  * <ul>
- *   <li>The state machine's thread captures the state in {@link #captureState}.
+ *   <li>The state machine's thread captures the state in {@link #captureStateForSnapshot}.
  *   <li>A writer thread saves the state to a file, while entries continue to be applied.
- *   <li>A rename finalises the snapshot, see {@link SyncedSnapshotStore}.
+ *   <li>A rename finalises the snapshot, see {@link CrashSafeSnapshotStore}.
  * </ul>
  *
  * <p>The rename waits until the next entry is applied, because Atomix would otherwise reload the
@@ -180,14 +180,14 @@ public final class SnapshotTaker {
 
   private void startSnapshot() {
     writing = true;
-    context.getServiceManager().executor().execute(this::captureState);
+    context.getServiceManager().executor().execute(this::captureStateForSnapshot);
   }
 
   /**
    * Captures the state for a snapshot. Runs on the state machine's thread, so no entry is applied
    * meanwhile.
    */
-  private void captureState() {
+  private void captureStateForSnapshot() {
     halt.throwIfHalted();
     long index = context.getLastApplied();
     Snapshot current = context.getSnapshotStore().getCurrentSnapshot();

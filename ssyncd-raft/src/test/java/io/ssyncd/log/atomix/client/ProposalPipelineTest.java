@@ -16,8 +16,8 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.atomix.base.AppliedIndex;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
-import io.ssyncd.log.atomix.base.LogCounters;
 import io.ssyncd.log.atomix.base.ProposalResponse;
+import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import java.nio.charset.StandardCharsets;
@@ -50,7 +50,7 @@ class ProposalPipelineTest {
   private final AtomicLong sessions = new AtomicLong(100);
   private volatile Function<CommandRequest, CompletableFuture<CommandResponse>> commands =
       this::respondWithSuccess;
-  private final LogCounters counters = new LogCounters();
+  private final RaftLogEventCounters counters = new RaftLogEventCounters();
   private ProposalPipeline pipeline;
 
   @BeforeEach

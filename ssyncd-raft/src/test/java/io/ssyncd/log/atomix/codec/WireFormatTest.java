@@ -107,14 +107,16 @@ class WireFormatTest {
   @Test
   void rejectsRaftClientSessionWithUnknownServiceNameOrConfig() {
     assertThat(
-            StateMachineServiceType.isValidSessionRequest(
+            StateMachineServiceType.isValidAtomixOpenSessionRequest(
                 session("table", StateMachineServiceType.CONFIG)))
         .isTrue();
     assertThat(
-            StateMachineServiceType.isValidSessionRequest(
+            StateMachineServiceType.isValidAtomixOpenSessionRequest(
                 session("chair", StateMachineServiceType.CONFIG)))
         .isFalse();
-    assertThat(StateMachineServiceType.isValidSessionRequest(session("table", HUGE_LENGTHS.get(0))))
+    assertThat(
+            StateMachineServiceType.isValidAtomixOpenSessionRequest(
+                session("table", HUGE_LENGTHS.get(0))))
         .isFalse();
   }
 

@@ -107,7 +107,7 @@ class VoteAndAckFilesTest {
   }
 
   @Test
-  void reopenedFileReturnsLastWrittenValue() throws Exception {
+  void slotFileReturnsLastWrittenValueAfterReopening() throws Exception {
     Path path = directory.resolve("slots");
     try (SlotFile file = SlotFile.open(path, new byte[] {0})) {
       for (int i = 1; i <= 100; i++) {

@@ -98,7 +98,7 @@ class CommitIndexAdvancerTest {
   }
 
   @Test
-  void commitsEarlierTermEntriesAfterRestartDespiteLateResponses() throws Exception {
+  void restartedLeaderCommitsEarlierTermEntriesDespiteAppendTimeouts() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       assertThat(server.append("A", 1, 0, 0, server.proposals(1, 5)).succeeded()).isTrue();
     }

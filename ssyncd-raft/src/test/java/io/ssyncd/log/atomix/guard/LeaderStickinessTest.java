@@ -63,7 +63,7 @@ class LeaderStickinessTest {
   }
 
   @Test
-  void grantsAPreVoteWithoutALeader() throws Exception {
+  void grantsPreVoteWhenNoLeaderIsKnown() throws Exception {
     assertThat(server.grantsPreVote("B", 3)).isTrue();
   }
 

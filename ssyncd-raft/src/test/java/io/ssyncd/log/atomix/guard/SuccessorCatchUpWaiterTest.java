@@ -51,7 +51,7 @@ class SuccessorCatchUpWaiterTest {
   }
 
   @Test
-  void nonLeaderAllowsTransferImmediately() throws Exception {
+  void nonLeaderDoesNotWaitForSuccessorToCatchUp() throws Exception {
     try (StandaloneRaftServer server =
         new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
       assertThat(awaitResult(new SuccessorCatchUpWaiter(server.context).awaitCatchUp(A))).isTrue();

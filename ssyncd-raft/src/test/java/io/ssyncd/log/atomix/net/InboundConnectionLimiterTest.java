@@ -30,7 +30,7 @@ class InboundConnectionLimiterTest {
   @Test
   void handshakingConnectionSurvivesFloodOfIdleConnections() {
     EmbeddedChannel member = acceptConnectionFrom("127.0.0.1");
-    limiter.onFirstBytes(member);
+    limiter.moveToHandshakeStage(member);
     for (int i = 0; i < FLOOD; i++) {
       acceptConnectionFrom("127.0.0.1");
     }
@@ -47,9 +47,9 @@ class InboundConnectionLimiterTest {
   @Test
   void handshakingConnectionSurvivesHandshakeFloodFromAnotherAddress() {
     EmbeddedChannel member = acceptConnectionFrom("127.0.0.1");
-    limiter.onFirstBytes(member);
+    limiter.moveToHandshakeStage(member);
     for (int i = 0; i < FLOOD; i++) {
-      limiter.onFirstBytes(acceptConnectionFrom("127.0.0.9"));
+      limiter.moveToHandshakeStage(acceptConnectionFrom("127.0.0.9"));
     }
     assertThat(member.isOpen()).isTrue();
     assertThat(limiter.openChannels())
@@ -65,7 +65,7 @@ class InboundConnectionLimiterTest {
     for (int i = 0; i < FLOOD; i++) {
       EmbeddedChannel newest = acceptConnectionFrom("127.0.0.1");
       assertThat(newest.isOpen()).isTrue();
-      limiter.onFirstBytes(newest);
+      limiter.moveToHandshakeStage(newest);
       assertThat(newest.isOpen()).isTrue();
     }
     assertThat(limiter.openChannels())
@@ -78,11 +78,11 @@ class InboundConnectionLimiterTest {
     int stayed = 0;
     for (int i = 0; i < 100; i++) {
       EmbeddedChannel member = acceptConnectionFrom("10.1.0." + i);
-      limiter.onFirstBytes(member);
+      limiter.moveToHandshakeStage(member);
       for (int other = 0;
           other < InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE / 8;
           other++) {
-        limiter.onFirstBytes(acceptConnectionFrom("10.2." + i + "." + other));
+        limiter.moveToHandshakeStage(acceptConnectionFrom("10.2." + i + "." + other));
       }
       stayed += member.isOpen() ? 1 : 0;
     }

@@ -116,7 +116,7 @@ class KeyedTransportTest {
       Transport a = startWithKey("a", "k");
       awaitFailure(a, "b", "this is cluster other");
       assertThat(a.isClusterDissolved()).isFalse();
-      assertThat(a.reasonPeerRejectedThisHostAsNonMember()).isNull();
+      assertThat(a.membershipRejectionReason()).isNull();
     }
   }
 
@@ -130,7 +130,7 @@ class KeyedTransportTest {
         startImpostor(HandshakeResponse.notAMemberRejection("empty the directory"))) {
       Transport a = startWithKey("a", "k");
       awaitFailure(a, "b", "cluster.allow");
-      assertThat(a.reasonPeerRejectedThisHostAsNonMember())
+      assertThat(a.membershipRejectionReason())
           .contains("cluster.allow")
           .doesNotContain("directory");
       assertThat(a.isClusterDissolved()).isFalse();

@@ -177,7 +177,7 @@ class TlsTransportTest {
     members.put("c", new TransportIdentity.MemberEndpoint(third, LoopbackNetwork.PORT));
     Transport c = start("c");
     awaitFailure(c, "b", "cluster.allow");
-    assertThat(c.reasonPeerRejectedThisHostAsNonMember()).contains("cluster.allow");
+    assertThat(c.membershipRejectionReason()).contains("cluster.allow");
     assertThat(c.isClusterDissolved()).isFalse();
     assertThat(count(b, "not_allowed")).isPositive().isEqualTo(count(b, "strangers"));
     assertThat(count(b, "tls_failures")).isZero();

@@ -354,8 +354,8 @@ class TransportTest {
     await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
     await()
         .atMost(SECOND.multipliedBy(10))
-        .until(() -> nonMember.reasonPeerRejectedThisHostAsNonMember() != null);
-    assertThat(nonMember.reasonPeerRejectedThisHostAsNonMember())
+        .until(() -> nonMember.membershipRejectionReason() != null);
+    assertThat(nonMember.membershipRejectionReason())
         .contains("127.0.0.3")
         .contains("cluster.allow");
     assertThat(here.counters().snapshot().get("not_allowed")).isPositive();
@@ -378,11 +378,11 @@ class TransportTest {
     await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
     await()
         .atMost(SECOND.multipliedBy(10))
-        .until(() -> nonMember.reasonPeerRejectedThisHostAsNonMember() != null);
-    assertThat(nonMember.reasonPeerRejectedThisHostAsNonMember()).contains("c is not a member");
+        .until(() -> nonMember.membershipRejectionReason() != null);
+    assertThat(nonMember.membershipRejectionReason()).contains("c is not a member");
     here.setMembers(members);
     await().atMost(SECOND.multipliedBy(10)).until(() -> isEchoSuccessful(nonMember, "a"));
-    assertThat(nonMember.reasonPeerRejectedThisHostAsNonMember()).isNull();
+    assertThat(nonMember.membershipRejectionReason()).isNull();
     // Removing member c makes its requests fail again.
     members.remove("c");
     here.setMembers(members);

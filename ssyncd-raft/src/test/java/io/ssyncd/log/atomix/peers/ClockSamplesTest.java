@@ -102,7 +102,7 @@ class ClockSamplesTest {
   }
 
   @Test
-  void errorBoundAlwaysCoversActualDeviation() {
+  void estimatedClockOffsetIsAlwaysWithinReportedErrorBound() {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     for (int i = 0; i < 10_000; i++) {

@@ -36,7 +36,7 @@ class LeadershipTakeoverTest {
    * listener.
    */
   @Test
-  void removesElectionListenerAfterTimeout() throws Exception {
+  void timedOutTakeoverDoesNotLeakElectionListener() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       int before = electionListenerCount(server.context);
       assertThatThrownBy(
@@ -82,7 +82,7 @@ class LeadershipTakeoverTest {
   }
 
   @Test
-  void retriesTransferWhenOldLeaderIsReelected() throws Exception {
+  void requestsLeadershipTransferAgainIfOldLeaderIsReelected() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       CompletableFuture<Void> leads = startTakeover(server);
       server.heartbeat("A", 3);

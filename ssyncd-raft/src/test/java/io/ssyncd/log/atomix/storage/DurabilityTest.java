@@ -13,7 +13,7 @@ import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.AtomixLog;
 import io.ssyncd.log.atomix.AtomixLogTest;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
-import io.ssyncd.log.atomix.base.LogCounters;
+import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.net.PartitionFilter;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -206,7 +206,7 @@ public class DurabilityTest {
     ExecutorService thread = Executors.newSingleThreadExecutor();
     try {
       LogSyncer syncer =
-          new LogSyncer(disk, thread, new FatalErrorHandler(why -> {}), new LogCounters());
+          new LogSyncer(disk, thread, new FatalErrorHandler(why -> {}), new RaftLogEventCounters());
       // The first call syncs any data that a previous process left unsynced.
       syncer.whenSynced().get(5, TimeUnit.SECONDS);
       assertThat(disk.syncs).hasValue(1);
@@ -240,7 +240,8 @@ public class DurabilityTest {
   void nothingIsReportedDurableAfterFailedSync() {
     HeldDisk disk = new HeldDisk();
     LogSyncer syncer =
-        new LogSyncer(disk, Runnable::run, new FatalErrorHandler(why -> {}), new LogCounters());
+        new LogSyncer(
+            disk, Runnable::run, new FatalErrorHandler(why -> {}), new RaftLogEventCounters());
     disk.broken = true;
     assertThat(syncer.whenSynced()).isCompletedExceptionally();
     disk.broken = false;
@@ -270,7 +271,7 @@ public class DurabilityTest {
    * must be synced.
    */
   @Test
-  void syncsAllSegmentsAfterTruncation() throws Exception {
+  void syncsAllSegmentsAndDirectoryAfterLogTruncation() throws Exception {
     List<String> done = new ArrayList<>();
     SegmentFileSyncer disk = recordingDisk(done);
     Files.writeString(directory.resolve("ssyncd-1.log"), "one");

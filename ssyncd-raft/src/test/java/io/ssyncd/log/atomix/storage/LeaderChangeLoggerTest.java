@@ -48,7 +48,7 @@ class LeaderChangeLoggerTest {
   }
 
   @Test
-  void aHandoverNamesTheNewLeaderOnceAndDoesNotWarn() {
+  void handoverLogsNewLeaderOnceWithoutWarning() {
     reportLeader(null, 0);
     reportLeader("lb2", 1);
     reportLeader("lb2", 1);

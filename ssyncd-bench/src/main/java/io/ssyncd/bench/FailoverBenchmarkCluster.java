@@ -1,0 +1,289 @@
+package io.ssyncd.bench;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import io.ssyncd.pound.standin.Farm;
+import io.ssyncd.pound.standin.SimulatorSessionType;
+import io.ssyncd.testkit.BackendServers;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.KeepalivedExample;
+import io.ssyncd.testkit.KeepalivedProcess;
+import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.SyncFrame;
+import io.ssyncd.testkit.UnpackedDistribution;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.stream.IntStream;
+import java.util.stream.StreamSupport;
+
+/**
+ * Three balancers, each in its own network namespace with ssyncd, Pound and keepalived. The VIP
+ * follows the leader, as in the example in deploy/keepalived. A fourth namespace holds the clients
+ * and the backends.
+ */
+final class FailoverBenchmarkCluster implements AutoCloseable {
+  private static final int BALANCERS = 3;
+  private static final int HTTP = 80;
+  private static final int BACKEND_PORT = 8080;
+  private static final int FIRST_BACKEND = 201;
+  private static final int BACKENDS = 3;
+  private static final int DAY_SECONDS = 86_400;
+
+  private final BalancerNetwork network = BalancerNetwork.of(BALANCERS + 1);
+  private final BackendServers servers = new BackendServers();
+  private final Farm farm = farm();
+  private final int sessions;
+  private final DaemonCluster cluster;
+  private final Map<DaemonMember, HttpServingPound> pounds = new LinkedHashMap<>();
+  private final Map<DaemonMember, KeepalivedProcess> keepalived = new LinkedHashMap<>();
+
+  /**
+   * Creates the network and starts the backends. {@link #startAndAwaitFailoverReadiness} starts the
+   * balancers.
+   */
+  FailoverBenchmarkCluster(Path directory, int sessions) throws IOException, InterruptedException {
+    this.sessions = sessions;
+    for (Farm.Backend backend : service().backends()) {
+      clientNamespace().run("ip", "addr", "add", backend.address() + "/24", "dev", "eth0");
+      Void unused =
+          clientNamespace()
+              .callInNamespace(
+                  () -> {
+                    servers.start(backend);
+                    return null;
+                  });
+    }
+    Files.createDirectories(directory);
+    ClusterSpec spec =
+        SystemBench.baseClusterSpec(directory)
+            .onHosts(network.hosts().subList(0, BALANCERS))
+            .useProductionElectionTimeout()
+            .addFarm(farm)
+            .addConfigLine("promotion.gate = strict");
+    KeepalivedExample.configureDaemonsToMonitorVip(spec);
+    this.cluster = spec.build();
+  }
+
+  private static Farm farm() {
+    List<Farm.Backend> backends =
+        IntStream.range(0, BACKENDS)
+            .mapToObj(i -> BalancerNetwork.PREFIX + (FIRST_BACKEND + i))
+            .map(address -> Farm.Backend.of(address, BACKEND_PORT))
+            .toList();
+    Farm.Service service =
+        new Farm.Service("web", SimulatorSessionType.COOKIE, "sid", DAY_SECONDS, backends);
+    return new Farm(
+        SystemBench.FARM, List.of(new Farm.Listener("0.0.0.0", HTTP, List.of(service))));
+  }
+
+  private Farm.Service service() {
+    return farm.listeners().get(0).services().get(0);
+  }
+
+  private NetworkNamespace clientNamespace() {
+    return network.namespaces().get(BALANCERS);
+  }
+
+  /** Returns the session cookie value of the client with this number. */
+  static String sessionCookie(int client) {
+    return "client%07d".formatted(client);
+  }
+
+  /** Returns the backend to which the client's session is assigned. */
+  static Farm.Backend assignedBackend(Farm.Service service, int client) {
+    return service.backends().get(client % BACKENDS);
+  }
+
+  /** Selects the ssyncd version that each daemon runs from its next start. */
+  FailoverBenchmarkCluster useSsyncdVersion(UnpackedDistribution version) {
+    cluster.members().forEach(member -> member.setInstalledDistribution(version));
+    return this;
+  }
+
+  /** Returns the balancers that are not serving clients. */
+  List<DaemonMember> standbys() {
+    return cluster.members().stream().filter(member -> !isServing(member)).toList();
+  }
+
+  /**
+   * Restarts a member's daemon with another ssyncd version, while the member's Pound keeps running.
+   * Waits until the member is healthy and some balancer serves clients.
+   */
+  void restartWithSsyncdVersion(DaemonMember member, UnpackedDistribution version) {
+    System.err.println("bench: " + member.name() + " gets " + version.home());
+    int unused = member.stop();
+    member.setInstalledDistribution(version);
+    member.start();
+    cluster.awaitThat(
+        member.name() + " is healthy, and another one serves or it does",
+        () ->
+            member.runCtl("health").exitCode() == 0
+                && cluster.members().stream().anyMatch(each -> isServing(each)));
+  }
+
+  /**
+   * Starts all balancers and waits until both standbys are ready for a failover. Returns the
+   * serving balancer.
+   */
+  DaemonMember startAndAwaitFailoverReadiness() throws IOException, InterruptedException {
+    for (DaemonMember member : cluster.members()) {
+      pounds.put(member, new HttpServingPound(network.namespaceOf(member), member, farm));
+    }
+    preloadSessions();
+    cluster.start();
+    Path file =
+        UnpackedDistribution.currentBuild()
+            .home()
+            .resolve("deploy/keepalived/vip-follows-leader.conf");
+    KeepalivedExample example = new KeepalivedExample(Files.readString(file));
+    for (DaemonMember member : cluster.members()) {
+      int priority = KeepalivedExample.EXAMPLE_PRIORITY - keepalived.size();
+      KeepalivedProcess process =
+          new KeepalivedProcess(
+              network.namespaceOf(member), member.directory().resolve("keepalived"));
+      keepalived.put(member, process);
+      process.configure(example.buildConfigText(member, priority)).start();
+    }
+    return cluster.await(
+        "a balancer that serves, and two that could",
+        () ->
+            cluster.members().stream()
+                .filter(FailoverBenchmarkCluster::isServing)
+                .filter(
+                    leader ->
+                        cluster.members().stream()
+                            .allMatch(each -> each == leader || isStandbyInSync(each)))
+                .findFirst());
+  }
+
+  /**
+   * Writes all sessions directly into every Pound. The daemons read and replicate these sessions
+   * when they start.
+   */
+  private void preloadSessions() throws IOException, InterruptedException {
+    long now = System.currentTimeMillis() / 1000;
+    List<SyncFrame> frames =
+        IntStream.range(0, sessions)
+            .mapToObj(
+                i ->
+                    SyncFrame.createWriteFrame(
+                            farm.name(), 0, 0, i % BACKENDS, sessionCookie(i), now)
+                        .withContent(
+                            (assignedBackend(service(), i).address() + "\0")
+                                .getBytes(StandardCharsets.US_ASCII)))
+            .toList();
+    ExecutorService threads = Executors.newFixedThreadPool(BALANCERS);
+    try {
+      List<Future<?>> all = new ArrayList<>();
+      for (HttpServingPound pound : pounds.values()) {
+        all.add(
+            threads.submit(
+                () -> {
+                  pound.preloadSessions(frames);
+                  return null;
+                }));
+      }
+      for (Future<?> one : all) {
+        Object unused = one.get();
+      }
+    } catch (ExecutionException e) {
+      throw new IOException("a Pound was not filled", e);
+    } finally {
+      threads.shutdownNow();
+    }
+  }
+
+  private static boolean isServing(DaemonMember member) {
+    return member
+        .status()
+        .filter(status -> status.path("state").asText().equals("INGESTING"))
+        .filter(status -> status.path("keepalived").path("vip").asText().equals("here"))
+        .isPresent();
+  }
+
+  /**
+   * Returns whether the standby has replicated all sessions. Some ssyncd versions also write the
+   * sessions continuously to the standby's own Pound. With such a version, those writes must be
+   * complete and verified too.
+   */
+  private boolean isStandbyInSync(DaemonMember standby) {
+    return standby
+        .status()
+        .filter(s -> s.path("sessions").path("http").path(farm.name()).asInt() >= sessions)
+        .filter(s -> s.path("materialise").path("sinks").isEmpty() || isPoundInSync(s))
+        .isPresent();
+  }
+
+  private static boolean isPoundInSync(JsonNode status) {
+    return findPoundWriteStatus(status.path("sinks")).path("state").asText().equals("VERIFIED")
+        && findPoundWriteStatus(status.path("materialise").path("sinks"))
+                .path("lagEntries")
+                .asInt(1)
+            == 0;
+  }
+
+  private static JsonNode findPoundWriteStatus(JsonNode writeStatuses) {
+    return StreamSupport.stream(writeStatuses.spliterator(), false)
+        .filter(sink -> sink.path("kind").asText().equals("http"))
+        .findFirst()
+        .orElse(MissingNode.getInstance());
+  }
+
+  /** Starts clients that send continuous requests to the VIP. */
+  FailoverClients startClients(Duration timeout) throws IOException, InterruptedException {
+    InetSocketAddress vip = new InetSocketAddress(KeepalivedExample.VIP, HTTP);
+    return new FailoverClients(clientNamespace(), vip, service(), sessions, timeout);
+  }
+
+  /**
+   * Simulates a host crash: cuts the member's network link and kills its keepalived, daemon and
+   * Pound.
+   */
+  void crash(DaemonMember member) throws IOException, InterruptedException {
+    network.isolate(member);
+    Objects.requireNonNull(keepalived.get(member)).kill();
+    member.kill();
+    Objects.requireNonNull(pounds.get(member)).close();
+  }
+
+  /**
+   * Waits until a new leader serves clients. Returns the JSON description of this failover, which
+   * is the newest entry of the {@code failovers} array in the new leader's status.
+   */
+  JsonNode awaitFailoverReport() {
+    return cluster.await(
+        "another balancer that serves",
+        () ->
+            cluster.runningMembers().stream()
+                .filter(FailoverBenchmarkCluster::isServing)
+                .flatMap(member -> member.status().stream())
+                .map(status -> status.path("failovers").path(0))
+                .filter(change -> change.path("ingestingMs").isNumber())
+                .findFirst());
+  }
+
+  @Override
+  public void close() throws IOException, InterruptedException {
+    keepalived.values().forEach(KeepalivedProcess::close);
+    pounds.values().forEach(HttpServingPound::close);
+    cluster.close();
+    servers.close();
+    network.close();
+  }
+}

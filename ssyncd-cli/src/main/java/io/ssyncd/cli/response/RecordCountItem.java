@@ -1,0 +1,26 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+
+/** A record count in the responses to {@code count} and {@code import}. */
+public final class RecordCountItem extends ScopeView {
+  private static final String SERVICES = "services";
+
+  public RecordCountItem(JsonNode json) {
+    super(json);
+  }
+
+  public long recordCount() {
+    return field("count").asLong();
+  }
+
+  public boolean hasCountsPerService() {
+    return json().has(SERVICES);
+  }
+
+  /** Returns one session count for each Pound service of the farm. */
+  public List<RecordCountItem> countsPerService() {
+    return mapArrayElements(field(SERVICES), RecordCountItem::new);
+  }
+}

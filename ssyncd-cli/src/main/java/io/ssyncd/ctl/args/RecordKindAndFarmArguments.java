@@ -1,0 +1,70 @@
+package io.ssyncd.ctl.args;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.ctl.client.CliContext;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.Spec.Target;
+
+/**
+ * The arguments of {@code ssyncdctl start} and {@code stop} that select what to replicate: {@code
+ * http FARM} for one Pound farm, or just a record kind such as {@code recent} or {@code nft}.
+ */
+public final class RecordKindAndFarmArguments {
+  @Spec(Target.MIXEE)
+  private @Nullable CommandSpec spec;
+
+  @Parameters(
+      index = "0",
+      paramLabel = "http|recent|nft",
+      converter = RecordKindArgument.class,
+      completionCandidates = RecordKindArgument.class,
+      description = "The record kind.")
+  private String kind = RecordKindArgument.HTTP;
+
+  @Parameters(
+      index = "1",
+      arity = "0..1",
+      paramLabel = "FARM",
+      description = "The name of the farm. Required after http; omit it after recent or nft.")
+  private @Nullable String farm;
+
+  public String recordKind() {
+    return kind;
+  }
+
+  public boolean isPoundFarm() {
+    return kind.equals(RecordKindArgument.HTTP);
+  }
+
+  /**
+   * Describes the selected farm, tables or maps for use in messages, such as {@code farm shop} or
+   * {@code all tables}.
+   */
+  @Override
+  public String toString() {
+    RecordKindLabels nouns = RecordKindLabels.forRecordKind(kind);
+    return farm == null ? nouns.allFarmsOrTablesLabel() : nouns.containerNoun() + " " + farm;
+  }
+
+  public ObjectNode buildRequest(String commandName) {
+    if (isPoundFarm() != (farm != null)) {
+      throw new ParameterException(
+          Objects.requireNonNull(spec).commandLine(),
+          isPoundFarm()
+              ? commandName + " http requires the name of a farm"
+              : commandName
+                  + " "
+                  + kind
+                  + " applies to "
+                  + RecordKindLabels.forRecordKind(kind).allFarmsOrTablesLabel()
+                  + " and takes no name");
+    }
+    ObjectNode request = CliContext.newRequest(commandName).put("kind", kind);
+    return farm == null ? request : request.put("scope", farm);
+  }
+}

@@ -1,0 +1,70 @@
+package io.ssyncd.daemon.data;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.prometheus.metrics.model.registry.MultiCollector;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.OptionalService;
+import io.ssyncd.daemon.metrics.DatasetMetricsCollector;
+import io.ssyncd.data.Datasets;
+import io.ssyncd.node.Warning;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+
+/** Provides the daemon's control commands, metrics, status and warnings for datasets. */
+final class DatasetControlAndMonitoring implements OptionalService {
+  /**
+   * The extra time that datasets may add to a leadership transfer: one minute for the next leader's
+   * replica to catch up, and one minute for the dataset to become writable on that member.
+   */
+  private static final Duration HANDOVER_DELAY = Duration.ofMinutes(2);
+
+  private final Datasets sets;
+  private final boolean hasDatasets;
+
+  /**
+   * Connects the dataset service to the daemon. Closing this object also closes the service.
+   *
+   * @param sets the dataset service, which must not be queried before the member has started
+   * @param hasDatasets whether at least one dataset is configured
+   */
+  DatasetControlAndMonitoring(Datasets sets, boolean hasDatasets) {
+    this.sets = sets;
+    this.hasDatasets = hasDatasets;
+  }
+
+  @Override
+  public Map<String, ControlHandler> controlHandlers() {
+    return new DatasetHandlers(sets).handlersByName();
+  }
+
+  @Override
+  public MultiCollector metricsCollector() {
+    return new DatasetMetricsCollector(sets::status);
+  }
+
+  @Override
+  public String statusFieldName() {
+    return "data";
+  }
+
+  @Override
+  public JsonNode statusJson() {
+    return DatasetJson.toJsonArray(sets.status());
+  }
+
+  @Override
+  public Duration extraTimeForLeadershipTransfer() {
+    return hasDatasets ? HANDOVER_DELAY : Duration.ZERO;
+  }
+
+  @Override
+  public List<Warning> warnings() {
+    return sets.warnings();
+  }
+
+  @Override
+  public void close() {
+    sets.close();
+  }
+}

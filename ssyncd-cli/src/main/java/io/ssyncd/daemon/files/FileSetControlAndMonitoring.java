@@ -1,0 +1,122 @@
+package io.ssyncd.daemon.files;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.prometheus.metrics.model.registry.MultiCollector;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.OptionalService;
+import io.ssyncd.daemon.metrics.FileSetMetricsCollector;
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.FileSets;
+import io.ssyncd.node.ClusterService;
+import io.ssyncd.node.Warning;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Provides the daemon's control commands, metrics, status and warnings for file sets. */
+public final class FileSetControlAndMonitoring implements OptionalService {
+  private final FileSets sets;
+  private final SystemdSandboxCheck sandbox = SystemdSandboxCheck.forCurrentProcess();
+
+  /**
+   * Connects the file set service to the daemon. Closing this object also closes the service.
+   *
+   * @param sets the file set service, which must not be queried before the member has started
+   */
+  FileSetControlAndMonitoring(FileSets sets) {
+    this.sets = sets;
+  }
+
+  /**
+   * Connects the file set service in {@code services} to the daemon. Close the member before
+   * closing the returned object.
+   *
+   * @param services the member's services, one of which must implement {@link FileSets}
+   */
+  public static FileSetControlAndMonitoring forFileSetServiceIn(List<ClusterService> services) {
+    return new FileSetControlAndMonitoring(
+        services.stream()
+            .filter(FileSets.class::isInstance)
+            .map(FileSets.class::cast)
+            .findFirst()
+            .orElseThrow(
+                () ->
+                    new IllegalArgumentException(
+                        "the configuration has a files section, but this build does not support"
+                            + " file sets")));
+  }
+
+  @Override
+  public Map<String, ControlHandler> controlHandlers() {
+    Map<String, ControlHandler> all =
+        new TreeMap<>(new FileSetPublishHandlers(sets).handlersByName());
+    all.put("files-status", new FileSetStatusHandler(sets));
+    all.put("files-history", new FileSetHistoryHandler(sets));
+    all.put("files-diff", new FileSetDiffHandler(sets));
+    all.put("files-dismiss", new FileSetDismissHandler(sets));
+    return all;
+  }
+
+  @Override
+  public MultiCollector metricsCollector() {
+    return new FileSetMetricsCollector(sets);
+  }
+
+  @Override
+  public String statusFieldName() {
+    return "files";
+  }
+
+  @Override
+  public JsonNode statusJson() {
+    return FileSetJson.nonSensitiveSummaryJson(sets.status());
+  }
+
+  /**
+   * Applies reloaded settings to a file set. Changes to the file set's path and member list are not
+   * applied.
+   *
+   * @param previousSettings the previous settings of the file set
+   * @param reloadedFileSets all file sets in the reloaded configuration
+   * @throws IOException if the file set was removed from the configuration
+   */
+  public void reconfigure(FileSet previousSettings, List<FileSet> reloadedFileSets)
+      throws IOException {
+    FileSet found =
+        reloadedFileSets.stream()
+            .filter(each -> each.name().equals(previousSettings.name()))
+            .findFirst()
+            .orElseThrow(
+                () ->
+                    new IOException(
+                        "the file set was removed from the configuration, but stays active until"
+                            + " the daemon restarts"));
+    sets.reconfigure(
+        new FileSet(
+            previousSettings.name(),
+            previousSettings.path(),
+            previousSettings.members(),
+            found.check(),
+            found.reload(),
+            found.auto(),
+            found.exclude(),
+            found.settle(),
+            found.keep(),
+            found.only()));
+  }
+
+  @Override
+  public List<Warning> warnings() {
+    List<Warning> all = new ArrayList<>(sets.warnings());
+    sets.status()
+        .forEach(each -> sandbox.checkForMissingPrivileges(each.set()).ifPresent(all::add));
+    return all;
+  }
+
+  @Override
+  public void close() {
+    sets.close();
+  }
+}

@@ -1,0 +1,147 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.Dataset;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Delays the deletion of a former leader's writable subvolume, so that late writes are not lost.
+ * btrfs deletes a subvolume even during writes, and ssyncd cannot detect every writer.
+ *
+ * <p>The subvolume is made read-only and renamed to {@code www.retired-TRANSACTION} for a waiting
+ * period (the quarantine). If a process writes to an already open file during that period, the
+ * subvolume is kept for the operator instead of being deleted.
+ */
+final class DelayedSubvolumeDeleter {
+  /**
+   * How long the formerly writable subvolume is kept before deletion, so that late writes are
+   * detected. The time is well above the 30 s for which Linux keeps dirty pages by default.
+   */
+  static final Duration QUARANTINE = Duration.ofMinutes(10);
+
+  private final BtrfsSubvolumes subvolumes;
+  private final BtrfsPreservedCopies preservedCopies;
+  private final Duration quarantine;
+  private final Path live;
+  private final Path copies;
+  private final String prefix;
+  private final Pattern naming;
+
+  /**
+   * The {@code System.nanoTime()} at which the waiting period before deletion began. A restart of
+   * the daemon restarts that period.
+   */
+  private long retiredNanos = System.nanoTime();
+
+  DelayedSubvolumeDeleter(
+      Dataset set,
+      BtrfsSubvolumes subvolumes,
+      BtrfsPreservedCopies preservedCopies,
+      Duration quarantine) {
+    this.subvolumes = subvolumes;
+    this.preservedCopies = preservedCopies;
+    this.quarantine = quarantine;
+    this.live = Path.of(set.liveLocation());
+    this.copies = Path.of(set.replicaLocation());
+    this.prefix = set.name() + ".retired-";
+    this.naming = Pattern.compile(Pattern.quote(prefix) + "(\\d{1,18})");
+  }
+
+  /**
+   * Starts the waiting period (quarantine) that precedes the deletion of a subvolume. This method
+   * deletes nothing, not even subvolumes whose quarantine is over, because deletion would slow down
+   * a leadership transfer. {@link #deleteOrPreserveQuarantinedSubvolumes} deletes them later.
+   *
+   * @param lastSnapshotTransactionId the btrfs transaction of the subvolume's last snapshot; 0 if
+   *     unknown
+   * @param nfsExportTableFile the export table of the kernel's NFS server
+   */
+  void startQuarantine(
+      Path subvolume, long lastSnapshotTransactionId, Path nfsExportTableFile, long epoch)
+      throws IOException {
+    SafeToDeleteProof proof =
+        SafeToDeleteProof.forDataUnchangedSinceSnapshot(
+                live.toString(), lastSnapshotTransactionId == 0)
+            .withReasonsToKeep(findReasonsNotToDelete(subvolume))
+            .withReasonsToKeep(
+                KernelFileWriterScanner.findOverlappingNfsExports(nfsExportTableFile, live).stream()
+                    .map(export -> "NFS clients of " + export + " may still write to it")
+                    .toList());
+    if (!proof.allowsDeletion()) {
+      preservedCopies.moveToPreservedCopyAndLogReason(subvolume, proof, epoch);
+      return;
+    }
+    Path retired = copies.resolve(prefix + lastSnapshotTransactionId);
+    Files.move(subvolume, retired, StandardCopyOption.ATOMIC_MOVE);
+    retiredNanos = System.nanoTime();
+    subvolumes.makeReadOnly(retired);
+  }
+
+  /**
+   * Processes the formerly writable subvolumes that await deletion. A subvolume that has changed
+   * since its last snapshot is kept as a backup (a preserved copy). An unchanged one is deleted
+   * once its waiting period is over, or once a newer subvolume awaits deletion.
+   */
+  void deleteOrPreserveQuarantinedSubvolumes(long epoch) throws IOException {
+    SortedMap<Long, Path> all = new TreeMap<>();
+    for (String name : BtrfsPreservedCopies.listEntryNames(copies)) {
+      Matcher nameMatcher = naming.matcher(name);
+      if (nameMatcher.matches()) {
+        all.put(Long.valueOf(nameMatcher.group(1)), copies.resolve(name));
+      }
+    }
+    boolean expired = System.nanoTime() - retiredNanos >= quarantine.toNanos();
+    for (Map.Entry<Long, Path> each : all.entrySet()) {
+      deleteOrPreserveSubvolume(
+          each.getValue(), each.getKey(), expired || each.getKey() < all.lastKey(), epoch);
+    }
+  }
+
+  private void deleteOrPreserveSubvolume(
+      Path quarantinedSubvolume, long lastSnapshotTransactionId, boolean quarantineOver, long epoch)
+      throws IOException {
+    List<String> reasonsToKeep =
+        quarantineOver ? findReasonsNotToDelete(quarantinedSubvolume) : List.of();
+    subvolumes.syncFileSystem(copies);
+    boolean changed =
+        subvolumes.readSubvolumeInfo(quarantinedSubvolume).changedTransaction()
+            > lastSnapshotTransactionId;
+    SafeToDeleteProof proof =
+        SafeToDeleteProof.forDataUnchangedSinceSnapshot("The former " + live, changed)
+            .withReasonsToKeep(reasonsToKeep);
+    if (!proof.allowsDeletion()) {
+      preservedCopies.moveToPreservedCopyAndLogReason(quarantinedSubvolume, proof, epoch);
+    } else if (quarantineOver) {
+      subvolumes.delete(quarantinedSubvolume, proof);
+    }
+  }
+
+  /**
+   * Returns the reasons why the last snapshot may lack some of the subvolume's data, such as nested
+   * subvolumes or active writers.
+   */
+  private List<String> findReasonsNotToDelete(Path subvolume) throws IOException {
+    if (!SubvolumeUsageDetector.canInspectOtherProcesses()) {
+      return List.of(
+          "the daemon lacks CAP_SYS_PTRACE and cannot tell whether a process still writes to the"
+              + " subvolume");
+    }
+    if (!subvolumes.listNested(subvolume).isEmpty()) {
+      return List.of("it contains subvolumes");
+    }
+    return SubvolumeUsageDetector.describeAnyUseOfSubvolume(
+            subvolume, subvolumes.readSubvolumeInfo(subvolume).number())
+        .stream()
+        .map(user -> "it is in use by " + user)
+        .toList();
+  }
+}

@@ -1,0 +1,17 @@
+package io.ssyncd.data.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+class ProcMountInfoReaderTest {
+  private static final String HOST = "22 1 254:0 / / rw shared:1 - ext4 /dev/vda rw";
+  private static final String SLAVE = "310 209 254:0 / / rw shared:150 master:1 - ext4 /dev/vda rw";
+
+  @Test
+  void detectsWhenSandboxHidesMountsFromHost() {
+    assertThat(ProcMountInfoReader.areMountsHiddenFromHost(HOST, HOST)).isFalse();
+    assertThat(ProcMountInfoReader.areMountsHiddenFromHost(SLAVE, HOST)).isTrue();
+    assertThat(ProcMountInfoReader.areMountsHiddenFromHost(SLAVE, SLAVE)).isFalse();
+  }
+}

@@ -1,0 +1,63 @@
+package io.ssyncd.files;
+
+import java.util.List;
+import java.util.stream.Collectors;
+
+/**
+ * A local path that this host cannot publish at present, such as a file that is still being
+ * written. New file set versions keep the path's previously published state, or omit the path if it
+ * is new.
+ *
+ * @param path relative to the file set's directory; it contains no control characters, so it is
+ *     safe to print
+ */
+public record UnpublishablePath(String path, Cause cause) {
+  private static final int MAX_LISTED_PATHS = 5;
+
+  /** Why a path is left out of published versions, and what the operator can do about it. */
+  public enum Cause {
+    OPEN("is still being written: close it, or exclude it"),
+    CHANGING("keeps changing: wait until the writes stop, or exclude it"),
+    NAME("has a name that is not UTF-8 or has a control character: rename it, or exclude it"),
+    RESERVED(
+        "has the name of a temporary file that vim creates, so it is never replicated: rename or"
+            + " exclude it"),
+    TARGET("links to a name that is not UTF-8 or has a control character: fix it, or exclude it"),
+    LOCALE("has a name or target that is not ASCII: start the daemon with LC_ALL=C.UTF-8"),
+    ACL("has an ACL, which is not replicated: remove it with setfacl -b, or exclude the path");
+
+    private final String text;
+
+    Cause(String text) {
+      this.text = text;
+    }
+  }
+
+  /** Returns a message that lists the first few paths with their causes, and counts the rest. */
+  public static String describe(List<UnpublishablePath> withheldPaths) {
+    String named =
+        withheldPaths.stream()
+            .limit(MAX_LISTED_PATHS)
+            .map(each -> each.path + " " + each.cause.text)
+            .collect(Collectors.joining("; "));
+    return withheldPaths.size() > MAX_LISTED_PATHS
+        ? named + "; and " + (withheldPaths.size() - MAX_LISTED_PATHS) + " more files"
+        : named;
+  }
+
+  /**
+   * Returns the exception for an operation that fails because the given paths cannot be published
+   * at present. The list must not be empty.
+   */
+  public static FileSetRefusedException toException(
+      String messagePrefix, List<UnpublishablePath> withheldPaths) {
+    boolean temporary =
+        withheldPaths.stream()
+            .allMatch(each -> each.cause == Cause.OPEN || each.cause == Cause.CHANGING);
+    return new FileSetRefusedException(
+        temporary
+            ? FileSetRefusedException.RefusalReason.BUSY
+            : FileSetRefusedException.RefusalReason.UNSAFE,
+        messagePrefix + describe(withheldPaths));
+  }
+}

@@ -1,0 +1,64 @@
+package io.ssyncd.files.cluster;
+
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+
+/**
+ * A member's progress in a slow operation on a file set version, such as staging or reloading. The
+ * leader polls this value.
+ *
+ * @param version the version being processed
+ * @param completedWorkUnits a counter of completed work; the leader keeps waiting while it grows
+ * @param reason the reason for a refusal or for the last failed attempt; otherwise empty
+ */
+record FileSetRolloutStepProgress(
+    long version, State state, int completedWorkUnits, String reason) {
+  FileSetRolloutStepProgress {
+    reason = FileSetLogEntry.truncate(reason);
+  }
+
+  static final FileSetRolloutStepProgress NONE =
+      new FileSetRolloutStepProgress(0, State.READY, 0, "");
+
+  enum State {
+    WORKING,
+    READY,
+    REFUSED
+  }
+
+  static FileSetRolloutStepProgress ofWorkInProgress(
+      long version, int completedWorkUnits, String reason) {
+    return new FileSetRolloutStepProgress(version, State.WORKING, completedWorkUnits, reason);
+  }
+
+  static FileSetRolloutStepProgress ofCompletedStep(long version) {
+    return new FileSetRolloutStepProgress(version, State.READY, 0, "");
+  }
+
+  static FileSetRolloutStepProgress ofRefusedStep(long version, String reason) {
+    return new FileSetRolloutStepProgress(version, State.REFUSED, 0, reason);
+  }
+
+  boolean hasVersionAndState(long expectedVersion, State expectedState) {
+    return version == expectedVersion && state == expectedState;
+  }
+
+  void write(DataOutputStream out) throws IOException {
+    out.writeLong(version);
+    out.writeByte(state.ordinal());
+    out.writeInt(completedWorkUnits);
+    out.writeUTF(reason);
+  }
+
+  static FileSetRolloutStepProgress read(DataInputStream in) throws IOException {
+    long version = in.readLong();
+    int state = in.readUnsignedByte();
+    if (state >= State.values().length) {
+      throw new IOException(
+          "a member reported its file set progress with the unknown state code " + state);
+    }
+    return new FileSetRolloutStepProgress(
+        version, State.values()[state], in.readInt(), in.readUTF());
+  }
+}

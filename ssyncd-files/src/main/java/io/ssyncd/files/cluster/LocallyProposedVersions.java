@@ -1,0 +1,106 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.Hash;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Remembers the file set versions that this member has recently proposed, and where their files
+ * came from.
+ *
+ * <p>A member does not install a version that it proposed from its own live directory, because that
+ * would overwrite newer local edits. It must still install any other version with the same content,
+ * because a user may have reverted the directory since the proposal. Versions are therefore matched
+ * by proposal and not by content alone.
+ *
+ * <p>Not thread-safe.
+ */
+final class LocallyProposedVersions {
+  private final String self;
+
+  private final Map<Proposal, ProposedFilesSource> sourceByProposal = new HashMap<>();
+
+  /**
+   * Proposals whose edits have since been undone locally. Raft may still commit them once a quorum
+   * is available.
+   */
+  private final Set<Proposal> withdrawn = new HashSet<>();
+
+  private record Proposal(long precedingVersion, Hash manifest) {}
+
+  LocallyProposedVersions(String self) {
+    this.self = self;
+  }
+
+  /**
+   * Records a proposal, replacing an equal one. It forgets proposals that were based on another
+   * version, because they can no longer be committed.
+   *
+   * @param precedingVersion the number of the newest version at the time of the proposal
+   */
+  void add(long precedingVersion, Hash manifest, ProposedFilesSource source) {
+    sourceByProposal.keySet().removeIf(each -> each.precedingVersion() != precedingVersion);
+    sourceByProposal.put(new Proposal(precedingVersion, manifest), source);
+    withdrawn.removeIf(
+        each -> each.precedingVersion() != precedingVersion || each.manifest().equals(manifest));
+  }
+
+  /**
+   * Marks all earlier proposals to publish the live directory as withdrawn, because their edits
+   * have been undone locally.
+   */
+  void markLocalEditProposalsWithdrawn() {
+    sourceByProposal.entrySet().stream()
+        .filter(each -> each.getValue() == ProposedFilesSource.LIVE_DIRECTORY)
+        .forEach(each -> withdrawn.add(each.getKey()));
+  }
+
+  /**
+   * Returns whether the version was created by a withdrawn proposal, which means that the proposed
+   * edits have since been undone on this member.
+   */
+  boolean wasCreatedByWithdrawnProposal(FileSetVersionHistory versions, FileSetVersion version) {
+    return withdrawn.stream().anyMatch(each -> isVersionResultOfProposal(versions, version, each));
+  }
+
+  /** Returns whether this member proposed the version from its live directory. */
+  boolean wasProposedHereFromLiveDirectory(FileSetVersionHistory versions, FileSetVersion version) {
+    return wasProposedHereFrom(versions, version, ProposedFilesSource.LIVE_DIRECTORY);
+  }
+
+  /**
+   * Returns whether this member proposed the version with files that did not come from its live
+   * directory. Such files come from {@code ssyncdctl files write --from}, or from restoring an
+   * older version.
+   */
+  boolean wasProposedHereFromImportedFiles(FileSetVersionHistory versions, FileSetVersion version) {
+    return wasProposedHereFrom(versions, version, ProposedFilesSource.IMPORTED);
+  }
+
+  private boolean wasProposedHereFrom(
+      FileSetVersionHistory versions, FileSetVersion version, ProposedFilesSource source) {
+    return sourceByProposal.entrySet().stream()
+        .anyMatch(
+            each ->
+                each.getValue() == source
+                    && isVersionResultOfProposal(versions, version, each.getKey()));
+  }
+
+  private boolean isVersionResultOfProposal(
+      FileSetVersionHistory versions, FileSetVersion version, Proposal proposal) {
+    return version.author().equals(self)
+        && proposal.manifest().equals(version.manifest())
+        && version.equals(versions.firstVersionAfter(proposal.precedingVersion()));
+  }
+
+  /**
+   * Forgets where the files of the recorded proposals came from. Call this after installing a
+   * version: by then, all earlier local edits are either published or backed up as conflict copies.
+   */
+  void clear() {
+    sourceByProposal.clear();
+  }
+}

@@ -1,0 +1,156 @@
+package io.ssyncd.files.tree;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Manages the two marker files in a file set's directory: {@code live} names the installed version,
+ * and {@code journal} names the version being installed. A disk that was replaced, or emptied while
+ * the daemon was stopped, has no markers and therefore no version.
+ *
+ * <p>A running daemon trusts its in-memory copy of the marker instead of the file. If a user
+ * deletes or replaces the file, for example with {@code rsync --delete}, the installed version
+ * stays the same and the changed files count as local edits. Not thread-safe.
+ */
+final class FileSetVersionMarkerStore {
+  private final Path root;
+  private final Path liveFile;
+  private final Path journalFile;
+  private final DiskWriteObserver writeObserver;
+  private FileSetVersionMarker live = FileSetVersionMarker.NONE;
+  private @Nullable FileStat liveStat;
+  private @Nullable Object lastMountId;
+
+  /**
+   * The device and inode of the file set's directory when the mount table was last read. The table
+   * is read again only if these values change.
+   */
+  private Map<String, Object> lastDirectoryId = Map.of();
+
+  private String cachedMountId = "";
+
+  FileSetVersionMarkerStore(Path root, Path metadataDirectory, DiskWriteObserver writeObserver) {
+    this.root = root;
+    this.liveFile = metadataDirectory.resolve("live");
+    this.journalFile = metadataDirectory.resolve("journal");
+    this.writeObserver = writeObserver;
+  }
+
+  /**
+   * Returns which version is installed in the directory. The marker file is read again if a
+   * different disk has been mounted there. If the directory is missing, returns the last known
+   * value.
+   */
+  FileSetVersionMarker installedVersionMarker() throws IOException {
+    Object now = currentMountId();
+    boolean same = now == null || now.equals(lastMountId);
+    if (!same || live.version() == 0 && hasMarkerFileStatChanged()) {
+      liveStat = statInstalledVersionFile();
+      live =
+          liveStat == null
+              ? FileSetVersionMarker.NONE
+              : FileSetVersionMarker.read(liveFile).orElse(FileSetVersionMarker.NONE);
+      lastMountId = now;
+    }
+    return live;
+  }
+
+  /**
+   * Returns a value that identifies the mount containing the file set's directory, or null if the
+   * directory is missing. The value includes the mounted source directories, because a bind mount
+   * can change while the device number stays the same.
+   */
+  private @Nullable Object currentMountId() throws IOException {
+    try {
+      Map<String, Object> now = Files.readAttributes(root, "unix:dev,ino");
+      if (!now.equals(lastDirectoryId)) {
+        cachedMountId =
+            now.get("dev")
+                + " "
+                + FileSetMountTable.mountinfoRootsOfEnclosingMounts(root.toRealPath());
+        lastDirectoryId = now;
+      }
+      return cachedMountId;
+    } catch (NoSuchFileException e) {
+      return null;
+    }
+  }
+
+  private @Nullable FileStat statInstalledVersionFile() throws IOException {
+    try {
+      return FileStat.of(liveFile);
+    } catch (NoSuchFileException e) {
+      return null;
+    }
+  }
+
+  private boolean hasMarkerFileStatChanged() throws IOException {
+    return !Objects.equals(statInstalledVersionFile(), liveStat);
+  }
+
+  /**
+   * Returns whether the file that records the installed version was deleted or replaced, while the
+   * file set's directory still exists.
+   */
+  boolean wasMarkerFileDeletedOrReplaced() throws IOException {
+    return installedVersionMarker().version() != 0
+        && hasMarkerFileStatChanged()
+        && Files.isDirectory(root);
+  }
+
+  /** Rewrites the marker file of the installed version from memory. */
+  void rewriteInstalledVersionFile() throws IOException {
+    writeInstalledVersionFile(live);
+  }
+
+  private void writeInstalledVersionFile(FileSetVersionMarker next) throws IOException {
+    next.write(liveFile, writeObserver);
+    live = next;
+    liveStat = statInstalledVersionFile();
+    lastMountId = currentMountId();
+  }
+
+  /**
+   * Returns whether a version switch has started but not finished. The directory then matches no
+   * version.
+   */
+  boolean isVersionInstallInProgress() {
+    return Files.exists(journalFile);
+  }
+
+  /**
+   * Returns the version whose installation was started but not finished, if any. It may be the same
+   * version as the one already installed.
+   */
+  Optional<FileSetVersionMarker> readUnfinishedInstallTarget() throws IOException {
+    if (!Files.exists(journalFile)) {
+      return Optional.empty();
+    }
+    Optional<FileSetVersionMarker> journal = FileSetVersionMarker.read(journalFile);
+    if (journal.isEmpty()) {
+      // The journal file, which names the version that was being installed, is damaged. The
+      // directory's state is therefore unknown. Treat the directory as having no installed version,
+      // which prevents publishing.
+      Files.deleteIfExists(liveFile);
+      live = FileSetVersionMarker.NONE;
+      Files.delete(journalFile);
+    }
+    return journal;
+  }
+
+  void recordVersionInstallStarted(FileSetVersionMarker next) throws IOException {
+    next.write(journalFile, writeObserver);
+  }
+
+  void recordVersionInstallFinished(FileSetVersionMarker next) throws IOException {
+    writeInstalledVersionFile(next);
+    writeObserver.beforeWrite("end the journal");
+    Files.deleteIfExists(journalFile);
+  }
+}

@@ -1,0 +1,359 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.LocalEditHistory;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.RevertedLocalChanges;
+import io.ssyncd.files.ScanDepth;
+import io.ssyncd.files.ThreeWayMerge;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.log.OwnFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Installs a file set version in the live directory. A journal file records the installation before
+ * it starts, so that it can be completed after a crash.
+ */
+final class JournaledVersionInstaller {
+  private static final Logger log = LoggerFactory.getLogger(JournaledVersionInstaller.class);
+
+  private static final FileAttribute<?> OWNER_ONLY_PERMISSIONS =
+      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
+
+  private final FileSet set;
+  private final Path metadataDirectory;
+  private final FileSetScanner scanner;
+  private final DiskBlobStore blobs;
+  private final FileSetVersionMarkerStore markers;
+  private final ConflictCopies conflictCopies;
+  private final DiskWriteObserver writeObserver;
+  private final Path planFile;
+  private final LocalEditHistory history = new LocalEditHistory();
+
+  JournaledVersionInstaller(
+      FileSet set,
+      Path metadataDirectory,
+      FileSetScanner scanner,
+      DiskBlobStore blobs,
+      FileSetVersionMarkerStore markers,
+      ConflictCopies conflictCopies,
+      DiskWriteObserver writeObserver) {
+    this.set = set;
+    this.metadataDirectory = metadataDirectory;
+    this.scanner = scanner;
+    this.blobs = blobs;
+    this.markers = markers;
+    this.conflictCopies = conflictCopies;
+    this.writeObserver = writeObserver;
+    this.planFile = metadataDirectory.resolve("plan");
+  }
+
+  /**
+   * Creates the private {@code .ssyncd} directory if it is missing. Never creates the file set's
+   * directory, because its disk may not be mounted.
+   */
+  void ensureMetadataDirectory() throws IOException {
+    if (!Files.isDirectory(metadataDirectory, LinkOption.NOFOLLOW_LINKS)) {
+      Path unused = Files.createDirectory(metadataDirectory, OWNER_ONLY_PERMISSIONS);
+    }
+    PosixAcls.restrictDirectoryToDaemonUser(set.path(), FileSetContentRules.METADATA_DIRECTORY);
+    // Make git ignore this directory. If the file set is a git checkout, "git add" and "git clean"
+    // would otherwise commit or delete the conflict copies.
+    Path ignore = metadataDirectory.resolve(".gitignore");
+    if (!Files.exists(ignore, LinkOption.NOFOLLOW_LINKS)) {
+      OwnFiles.write(ignore, "*\n");
+    }
+  }
+
+  /**
+   * Adds the local edits that a scan found to the {@link LocalEditHistory}, unless a version is
+   * being installed.
+   */
+  void recordLocalEdits(FileSetScanResult scanResult) throws IOException {
+    if (!markers.isVersionInstallInProgress()) {
+      history.recordLocalEditsAndDeletions(
+          markers.installedVersionMarker().manifest().byPath(), scanResult.entries);
+    }
+  }
+
+  /**
+   * Installs a version in the live directory, whatever that directory currently contains.
+   *
+   * @param recentScan a recent scan of the directory, or null to scan now. The scan may be slightly
+   *     outdated: each file is checked again before it is replaced or deleted, and other files keep
+   *     the edits made since the scan
+   * @return whether any local edit was saved as a conflict copy
+   */
+  boolean installVersion(
+      LocalEditBackupPlan requestedPlan,
+      Manifest newManifest,
+      @Nullable FileSetScanResult recentScan)
+      throws IOException {
+    FileSetVersionMarker installed = markers.installedVersionMarker();
+    FileSetVersionMarker unfinished = markers.readUnfinishedInstallTarget().orElse(null);
+    FileSetVersionMarker target =
+        new FileSetVersionMarker(
+            requestedPlan.version(), installed.leftoverDirectories(), newManifest);
+    FileSetScanResult live = recentScan == null ? scanLiveDirectory(target) : recentScan;
+    recordLocalEdits(live);
+    Cause cause = requestedPlan.cause();
+    if (cause.mergesNonConflictingLocalEdits()) {
+      if (installed.version() == 0) {
+        cause = Cause.FIRST_VERSION;
+      } else if (unfinished != null) {
+        // An earlier installation was interrupted. Do not merge local edits into the new version,
+        // because the partly installed files would be mistaken for such edits.
+        cause = Cause.INTERRUPTED;
+      } else if (isLiveDirectoryMissingMostFiles(installed, live)) {
+        cause = Cause.EMPTIED;
+      }
+    }
+    LocalEditBackupPlan plan =
+        new LocalEditBackupPlan(target.version(), cause, requestedPlan.backUpUneditedFiles());
+    ensureMetadataDirectory();
+    writeObserver.beforeWrite("write plan");
+    plan.write(planFile);
+    markers.recordVersionInstallStarted(target);
+    return executeVersionInstall(
+        target, plan, unfinished == null ? Manifest.EMPTY : unfinished.manifest(), live);
+  }
+
+  /**
+   * Returns whether more than half of the installed version's files are missing. Such a loss is
+   * treated as an accident, so the files are restored instead of staying deleted.
+   */
+  private boolean isLiveDirectoryMissingMostFiles(
+      FileSetVersionMarker installed, FileSetScanResult live) {
+    try {
+      FileToBlobStoreCopier.rejectMassDeletion(
+          scanner.keepPathsMatchingIncludePatterns(installed.manifest()),
+          Manifest.of(live.entries.values()));
+      return false;
+    } catch (FileSetRefusedException e) {
+      return true;
+    }
+  }
+
+  private FileSetScanResult scanLiveDirectory(FileSetVersionMarker versionMarker)
+      throws IOException {
+    try {
+      return scanner.scan(ScanDepth.CHANGED_FILES, versionMarker.leftoverDirectories());
+    } catch (FileSetRefusedException e) {
+      // The scanner throws FileSetRefusedException only if the file set's directory is missing.
+      // That is a
+      // disk problem and not a rejection of the files, so convert it to an IOException.
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  /**
+   * Completes the installation of a version if it was interrupted. First rewrites the file that
+   * records the installed version, if that file was deleted or replaced.
+   */
+  void finishInterruptedVersionInstall() throws IOException {
+    if (markers.wasMarkerFileDeletedOrReplaced()) {
+      ensureMetadataDirectory();
+      markers.rewriteInstalledVersionFile();
+      conflictCopies.syncCopiesAndIndexToDisk();
+    }
+    FileSetVersionMarker target = markers.readUnfinishedInstallTarget().orElse(null);
+    if (target != null) {
+      log.info(
+          "File set {}: completing the interrupted installation of version {}.",
+          set.name(),
+          target.version());
+      LocalEditBackupPlan plan = LocalEditBackupPlan.read(planFile, target.version());
+      boolean unused =
+          executeVersionInstall(target, plan, Manifest.EMPTY, scanLiveDirectory(target));
+    }
+  }
+
+  private boolean executeVersionInstall(
+      FileSetVersionMarker next,
+      LocalEditBackupPlan plan,
+      Manifest interruptedInstallTarget,
+      FileSetScanResult liveDirectoryScan)
+      throws IOException {
+    FileSetVersionMarker installed = markers.installedVersionMarker();
+    Manifest selected = scanner.keepPathsMatchingIncludePatterns(next.manifest());
+    Map<String, TreeEntry> incoming = selected.byPath();
+    Manifest merged =
+        plan.cause().mergesNonConflictingLocalEdits()
+            ? ThreeWayMerge.mergeTrees(
+                installed.manifest().byPath(), liveDirectoryScan.entries, incoming, history)
+            : selected;
+    LiveDirectoryUpdate.ComparedManifests trees =
+        new LiveDirectoryUpdate.ComparedManifests(
+            installed, interruptedInstallTarget, selected, merged);
+    StagedTree staged = new StagedTree(metadataDirectory, next.version(), blobs, writeObserver);
+    ReplacedFileLateWriteGuard outgoing =
+        new ReplacedFileLateWriteGuard(
+            set.path(), conflictCopies, writeObserver, installed.version(), next.version());
+    recordDeletionsAndMetadataEditsBeforeUndo(plan, trees, liveDirectoryScan);
+    LiveDirectoryUpdate update;
+    try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), writeObserver);
+        SecureDirectoryTree metadataTree =
+            new SecureDirectoryTree(metadataDirectory, writeObserver)) {
+      update =
+          new LiveDirectoryUpdate(
+              set.path(),
+              liveDirectoryScan,
+              plan,
+              trees,
+              staged,
+              conflictCopies,
+              outgoing,
+              tree,
+              metadataTree);
+      update.run();
+    }
+    NativeFiles.syncFileSystem(metadataDirectory);
+    markers.recordVersionInstallFinished(
+        new FileSetVersionMarker(
+            next.version(), update.undeletedDirectoriesWithExcludedFiles(), next.manifest()));
+    history.recordLocalEditsAndDeletions(incoming, merged.byPath());
+    Files.deleteIfExists(planFile);
+    staged.delete();
+    conflictCopies.deleteOldDismissedCopies(set.keep());
+    return update.hasSavedConflictCopies();
+  }
+
+  /**
+   * Records the local deletions, owner changes and mode changes that a switch will undo, before the
+   * switch changes any file.
+   */
+  private void recordDeletionsAndMetadataEditsBeforeUndo(
+      LocalEditBackupPlan plan, LiveDirectoryUpdate.ComparedManifests trees, FileSetScanResult live)
+      throws IOException {
+    long installedVersion = trees.base().version();
+    // Local edits are normally found by comparing the directory with the installed version. If this
+    // member published the file set's first version, no version is installed yet. In that case
+    // compare with the incoming version, which was made from this directory.
+    boolean authored = installedVersion == 0 && plan.backUpUneditedFiles();
+    Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
+    Map<String, TreeEntry> merged = trees.merged().byPath();
+    Map<String, TreeEntry> unfinished = trees.interruptedInstallTarget().byPath();
+    Map<String, String> local =
+        RevertedLocalChanges.findRevertedChanges(base, live.entries, merged);
+    local.keySet().removeIf(path -> PublishableTree.isAtOrBelow(live.unsupported, path));
+    if (!unfinished.isEmpty()) {
+      local
+          .entrySet()
+          .removeIf(
+              each ->
+                  each.getValue()
+                      .equals(
+                          RevertedLocalChanges.describeOwnerAndMode(
+                              unfinished.get(each.getKey()))));
+    }
+    if (plan.cause() == Cause.LAST_KNOWN || plan.cause() == Cause.REPLACED) {
+      // An operator explicitly asked to install this version, so do not report a conflict when it
+      // brings back a locally deleted file.
+      local.values().removeIf(RevertedLocalChanges.DELETED::equals);
+    }
+    Cause cause = plan.cause().mergesNonConflictingLocalEdits() ? Cause.CONFLICT : plan.cause();
+    conflictCopies.recordUndoneDeletionsAndMetadataChanges(
+        local, cause, installedVersion, plan.version());
+    if (plan.version() > installedVersion) {
+      Map<String, String> remote =
+          RevertedLocalChanges.findRevertedChanges(base, trees.incoming().byPath(), merged);
+      // The map "remote" holds the incoming deletions, owner changes and mode changes that local
+      // edits have overridden. They are reported as conflicts below. Omit files that were also
+      // deleted and then recreated locally, because the new file is newer than the deletion.
+      remote.keySet().removeIf(history::wasDeleted);
+      conflictCopies.recordUndoneDeletionsAndMetadataChanges(
+          remote, Cause.EDITED_HERE, installedVersion, plan.version());
+    }
+    conflictCopies.syncCopiesAndIndexToDisk();
+  }
+
+  /**
+   * Saves the files that a rolled-back version had changed as conflict copies. The contents are
+   * read from the blob store. A change is skipped if the live directory still has it, or if it is
+   * already saved.
+   */
+  void saveRolledBackChangesAsConflictCopies(
+      long version, Manifest rolledBackManifest, Manifest manifestBeforeChanges)
+      throws IOException {
+    FileSetVersionMarker installed = markers.installedVersionMarker();
+    Map<String, TreeEntry> live = scanLiveDirectory(installed).entries;
+    Map<String, TreeEntry> base =
+        scanner.keepPathsMatchingIncludePatterns(manifestBeforeChanges).byPath();
+    Map<String, TreeEntry> edited =
+        scanner.keepPathsMatchingIncludePatterns(rolledBackManifest).byPath();
+    ensureMetadataDirectory();
+    conflictCopies.recordUndoneDeletionsAndMetadataChanges(
+        RevertedLocalChanges.findRevertedChanges(base, edited, live),
+        Cause.ROLLED_BACK,
+        version,
+        installed.version());
+    Set<String> preserved = conflictCopies.pathsSavedAsConflictCopies(edited);
+    StagedTree staged = new StagedTree(metadataDirectory, version, blobs, writeObserver);
+    Path tempEntry = metadataDirectory.resolve(StagedTree.SINGLE_ENTRY_NAME);
+    try {
+      for (TreeEntry entry : edited.values()) {
+        String path = entry.path();
+        if (entry.type() != TreeEntry.Type.DIRECTORY
+            && !ThreeWayMerge.hasSameContent(entry, base.get(path))
+            && !ThreeWayMerge.hasSameContent(entry, live.get(path))
+            && !preserved.contains(path)) {
+          if (entry.type() == TreeEntry.Type.FILE
+              && !blobs.has(Objects.requireNonNull(entry.hash()))) {
+            log.warn(
+                "File set {}: cannot save {} from version {} as a conflict copy, because its stored"
+                    + " content is missing.",
+                set.name(),
+                path,
+                version);
+            continue;
+          }
+          staged.createEntryAtTemporaryPath(entry);
+          conflictCopies.saveByHardLink(
+              tempEntry, path, Cause.ROLLED_BACK, version, installed.version());
+          Files.delete(tempEntry);
+        }
+      }
+    } finally {
+      conflictCopies.syncCopiesAndIndexToDisk();
+    }
+  }
+
+  /**
+   * Records a version as installed without copying files, because it was published from the live
+   * directory. Also truncates the files' modification times to milliseconds, as on the other
+   * members.
+   */
+  void markPublishedVersionAsInstalled(
+      long version, Manifest publishedManifest, @Nullable FileSetScanResult recentScan)
+      throws IOException {
+    FileSetVersionMarker next =
+        new FileSetVersionMarker(
+            version, markers.installedVersionMarker().leftoverDirectories(), publishedManifest);
+    try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), writeObserver)) {
+      FileSetScanResult live = recentScan == null ? scanLiveDirectory(next) : recentScan;
+      for (TreeEntry entry : publishedManifest.entries()) {
+        FileStat stat = live.stats.get(entry.path());
+        if (stat != null && entry.equals(live.entries.get(entry.path()))) {
+          tree.setModifiedTimeIfUnchangedSinceScan(entry, stat);
+        }
+      }
+    }
+    ensureMetadataDirectory();
+    markers.recordVersionInstallFinished(next);
+    new StagedTree(metadataDirectory, version, blobs, writeObserver).delete();
+  }
+}

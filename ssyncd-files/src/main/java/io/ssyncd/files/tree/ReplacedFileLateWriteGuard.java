@@ -1,0 +1,153 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.RevertedLocalChanges;
+import io.ssyncd.files.TreeEntry;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Prevents the loss of a write that happens just before a new version replaces a file. The replaced
+ * file is first moved to a temporary name ({@link SecureDirectoryTree#OUTGOING}). This class checks
+ * it there for late writes, and saves a conflict copy if needed before deleting it. A symbolic link
+ * records the file's original path for crash recovery.
+ */
+final class ReplacedFileLateWriteGuard {
+  private final Path file;
+  private final Path originalPathLink;
+  private final ConflictCopies conflictCopies;
+  private final DiskWriteObserver writeObserver;
+  private final long base;
+  private final long version;
+  private boolean preserved;
+
+  ReplacedFileLateWriteGuard(
+      Path root,
+      ConflictCopies conflictCopies,
+      DiskWriteObserver writeObserver,
+      long base,
+      long version) {
+    this.file =
+        root.resolve(FileSetContentRules.METADATA_DIRECTORY).resolve(SecureDirectoryTree.OUTGOING);
+    this.originalPathLink = file.resolveSibling(SecureDirectoryTree.OUTGOING + ".path");
+    this.conflictCopies = conflictCopies;
+    this.writeObserver = writeObserver;
+    this.base = base;
+    this.version = version;
+  }
+
+  /** Returns whether any replaced file had to be saved as a conflict copy. */
+  boolean hasSavedConflictCopy() {
+    return preserved;
+  }
+
+  /**
+   * Records the path that is about to be replaced or deleted, for crash recovery. The caller must
+   * call {@link #discardReplacedFile} afterwards.
+   */
+  void recordPathAboutToBeReplaced(String path) throws IOException {
+    Path unused = Files.createSymbolicLink(originalPathLink, Path.of(path));
+  }
+
+  /**
+   * Deletes the old file that an installation has just replaced or removed. First backs the file up
+   * as a conflict copy if it was modified after {@code statJustBeforeReplacement} was read.
+   *
+   * @param statJustBeforeReplacement the file's attributes just before it was replaced; null if the
+   *     file did not exist
+   * @param statFromScan the file's attributes in the directory scan that preceded the installation;
+   *     null if the file did not exist
+   */
+  void discardReplacedFile(
+      String path, @Nullable FileStat statJustBeforeReplacement, @Nullable FileStat statFromScan)
+      throws IOException {
+    writeObserver.beforeWrite("discard " + path);
+    if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
+      // Test whether the file is open for writing before reading its attributes. In this order no
+      // write is missed: a writer that has already closed the file has also changed its
+      // modification time.
+      boolean open = isReplacedFileOpenForWriting();
+      FileStat current = FileStat.of(file);
+      if (statFromScan != null
+          && current.fileType() == statFromScan.fileType()
+          && (current.mode() != statFromScan.mode()
+              || current.uid() != statFromScan.uid()
+              || current.gid() != statFromScan.gid())) {
+        recordOverwrittenOwnerOrModeChange(path);
+      }
+      removeReplacedFileKeepingCopyIfModified(
+          path,
+          open
+              || statJustBeforeReplacement == null
+              || current.inode() != statJustBeforeReplacement.inode()
+              || current.size() != statJustBeforeReplacement.size()
+              || current.modifiedNanos() != statJustBeforeReplacement.modifiedNanos());
+    }
+    Files.deleteIfExists(originalPathLink);
+  }
+
+  /**
+   * Cleans up after a crash during an installation, which can leave a replaced file under its
+   * temporary name. Deletes that file, but first saves it as a conflict copy unless one of {@code
+   * versions} has the same content.
+   */
+  void cleanUpAfterCrash(List<Map<String, TreeEntry>> entriesOfKnownVersions) throws IOException {
+    if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
+      String path =
+          Files.isSymbolicLink(originalPathLink)
+              ? Files.readSymbolicLink(originalPathLink).toString()
+              : SecureDirectoryTree.OUTGOING;
+      boolean open = isReplacedFileOpenForWriting();
+      boolean sameContent = false;
+      boolean sameAccess = false;
+      for (Map<String, TreeEntry> entries : entriesOfKnownVersions) {
+        TreeEntry entry = entries.get(path);
+        if (entry != null && ConflictCopies.hasSameContentAsEntry(file, entry)) {
+          sameContent = true;
+          sameAccess |=
+              RevertedLocalChanges.describeOwnerAndMode(entry)
+                  .equals(ConflictCopies.describeOwnerAndMode(file));
+        }
+      }
+      if (sameContent && !sameAccess) {
+        recordOverwrittenOwnerOrModeChange(path);
+      }
+      removeReplacedFileKeepingCopyIfModified(path, open || !sameContent);
+    }
+    Files.deleteIfExists(originalPathLink);
+  }
+
+  private boolean isReplacedFileOpenForWriting() throws IOException {
+    return FileStat.of(file).fileType() == FileStat.FILE && NativeFiles.isBeingWritten(file);
+  }
+
+  private void recordOverwrittenOwnerOrModeChange(String path) throws IOException {
+    conflictCopies.recordUndoneDeletionsAndMetadataChanges(
+        Map.of(path, ConflictCopies.describeOwnerAndMode(file)),
+        Cause.BEING_WRITTEN,
+        base,
+        version);
+    conflictCopies.syncCopiesAndIndexToDisk();
+  }
+
+  private void removeReplacedFileKeepingCopyIfModified(String path, boolean wasModified)
+      throws IOException {
+    if (FileStat.of(file).fileType() == FileStat.DIRECTORY) {
+      conflictCopies.saveByMove(file, path, Cause.BEING_WRITTEN, base, version);
+      preserved = true;
+      return;
+    }
+    if (wasModified) {
+      conflictCopies.saveByHardLink(file, path, Cause.BEING_WRITTEN, base, version);
+      conflictCopies.syncCopiesAndIndexToDisk();
+      preserved = true;
+    }
+    Files.delete(file);
+  }
+}

@@ -1,0 +1,422 @@
+package io.ssyncd.log.atomix.guard;
+
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.RaftError;
+import io.atomix.protocols.raft.protocol.AppendRequest;
+import io.atomix.protocols.raft.protocol.AppendResponse;
+import io.atomix.protocols.raft.protocol.CloseSessionRequest;
+import io.atomix.protocols.raft.protocol.CloseSessionResponse;
+import io.atomix.protocols.raft.protocol.CommandRequest;
+import io.atomix.protocols.raft.protocol.CommandResponse;
+import io.atomix.protocols.raft.protocol.ConfigureRequest;
+import io.atomix.protocols.raft.protocol.ConfigureResponse;
+import io.atomix.protocols.raft.protocol.InstallRequest;
+import io.atomix.protocols.raft.protocol.InstallResponse;
+import io.atomix.protocols.raft.protocol.JoinRequest;
+import io.atomix.protocols.raft.protocol.JoinResponse;
+import io.atomix.protocols.raft.protocol.KeepAliveRequest;
+import io.atomix.protocols.raft.protocol.KeepAliveResponse;
+import io.atomix.protocols.raft.protocol.LeaveRequest;
+import io.atomix.protocols.raft.protocol.LeaveResponse;
+import io.atomix.protocols.raft.protocol.OpenSessionRequest;
+import io.atomix.protocols.raft.protocol.OpenSessionResponse;
+import io.atomix.protocols.raft.protocol.PollRequest;
+import io.atomix.protocols.raft.protocol.PollResponse;
+import io.atomix.protocols.raft.protocol.RaftResponse;
+import io.atomix.protocols.raft.protocol.RaftServerProtocol;
+import io.atomix.protocols.raft.protocol.ReconfigureRequest;
+import io.atomix.protocols.raft.protocol.ReconfigureResponse;
+import io.atomix.protocols.raft.protocol.TransferRequest;
+import io.atomix.protocols.raft.protocol.TransferResponse;
+import io.atomix.protocols.raft.protocol.VoteRequest;
+import io.atomix.protocols.raft.protocol.VoteResponse;
+import io.ssyncd.log.atomix.base.LastContactTracker;
+import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
+import io.ssyncd.log.atomix.codec.LastEntry;
+import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
+import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
+import io.ssyncd.log.atomix.storage.LogSyncer;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Intercepts all Raft messages to enforce rules that Atomix does not.
+ *
+ * <ul>
+ *   <li>It blocks votes, joins and leadership transfers for which a member is not eligible.
+ *   <li>It prevents gaps in a follower's log, through {@link LogGapGuard}.
+ *   <li>It records the last contact with each member.
+ *   <li>It registers the server's request handlers with {@link LocalRaftRequestHandlers}.
+ * </ul>
+ *
+ * <p>It also ensures that an entry counts towards a quorum only once it is on disk (Raft paper,
+ * Figure 2). A follower syncs its log before it responds to an append. The leader syncs its log
+ * before it processes that response, because the leader always counts its own copy. Heartbeats are
+ * treated the same way, because their responses acknowledge all earlier entries.
+ */
+public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol {
+  /**
+   * The error message with which Atomix's own membership change requests from other hosts are
+   * rejected. Only ssyncd's {@link RaftConfigurationReconciler} may change the Raft configuration.
+   */
+  private static final String MEMBERSHIP_CHANGE_REFUSAL =
+      "the Raft request to change the membership was refused; use `ssyncdctl member add` or"
+          + " `ssyncdctl member remove`";
+
+  private static final Logger log = LoggerFactory.getLogger(SafetyEnforcingRaftProtocol.class);
+
+  private final LocalRaftRequestHandlers local;
+  private final LastContactTracker lastContact;
+  private final LogSyncer syncer;
+  private volatile @Nullable ElectionEligibility eligibility;
+
+  public SafetyEnforcingRaftProtocol(
+      RaftServerProtocol delegate,
+      LocalRaftRequestHandlers local,
+      LastContactTracker lastContact,
+      LogSyncer syncer) {
+    super(delegate);
+    this.syncer = syncer;
+    this.local = local;
+    this.lastContact = lastContact;
+  }
+
+  /**
+   * Sets the object that decides whether this member may vote or stand for election. Raft requests
+   * that need such a check fail until this method is called.
+   */
+  public void setElectionEligibility(ElectionEligibility serverEligibility) {
+    eligibility = serverEligibility;
+  }
+
+  /**
+   * Sends an append request to a follower. The follower's response is passed to Atomix only after
+   * the leader's own log is synced, because Atomix always counts the leader's copy towards the
+   * quorum. Atomix calls this on the Raft thread.
+   */
+  @Override
+  public CompletableFuture<AppendResponse> append(MemberId member, AppendRequest request) {
+    requireElectionEligibility()
+        .commitIndexNotifier()
+        .recordSentCommitIndex(member, request.commitIndex());
+    CompletableFuture<Void> syncCompleted = syncer.whenSynced();
+    CompletableFuture<AppendResponse> responseFuture =
+        super.append(member, request)
+            .whenComplete(
+                (raftResponse, error) -> {
+                  // A response with a newer term deposes this leader, so it must not count as
+                  // contact with a follower.
+                  if (error == null
+                      && isOk(raftResponse)
+                      && raftResponse.term() == request.term()) {
+                    lastContact.recordContact(member.id());
+                  }
+                })
+            .thenCompose(
+                raftResponse -> requireElectionEligibility().onAppendResponse(member, raftResponse))
+            .thenCombine(syncCompleted, (raftResponse, synced) -> raftResponse);
+    return requireElectionEligibility()
+        .staleResponseFilter()
+        .dropIfReplicationStateWasReset(member, responseFuture);
+  }
+
+  /**
+   * Sends an append request whose response Atomix never sees. The response cannot affect commits,
+   * so no sync is needed.
+   */
+  public CompletableFuture<AppendResponse> sendAppendWithoutLogSync(
+      MemberId member, AppendRequest request) {
+    return super.append(member, request);
+  }
+
+  @Override
+  public CompletableFuture<ConfigureResponse> configure(MemberId member, ConfigureRequest request) {
+    requireElectionEligibility().configurationTracker().persistConfiguration();
+    return requireElectionEligibility()
+        .staleResponseFilter()
+        .dropIfReplicationStateWasReset(member, super.configure(member, request));
+  }
+
+  @Override
+  public CompletableFuture<PollResponse> poll(MemberId member, PollRequest request) {
+    return requireElectionEligibility().mayStandForElection()
+        ? super.poll(member, request)
+        : failAsStaleOrIneligible();
+  }
+
+  @Override
+  public CompletableFuture<VoteResponse> vote(MemberId member, VoteRequest request) {
+    return requireElectionEligibility().mayStandForElection()
+        ? super.vote(member, request)
+        : failAsStaleOrIneligible();
+  }
+
+  private static <T> CompletableFuture<T> failAsStaleOrIneligible() {
+    return CompletableFuture.failedFuture(
+        new IllegalStateException(
+            "ssyncd blocked a Raft request for one of three reasons: the request has an outdated"
+                + " term, the election candidate is not a member, or the candidate may lack"
+                + " committed log entries"));
+  }
+
+  private ElectionEligibility requireElectionEligibility() {
+    ElectionEligibility currentEligibility = eligibility;
+    if (currentEligibility == null) {
+      throw new IllegalStateException("the Raft server is not running");
+    }
+    return currentEligibility;
+  }
+
+  @Override
+  public CompletableFuture<InstallResponse> install(MemberId member, InstallRequest request) {
+    return requireElectionEligibility()
+        .staleResponseFilter()
+        .dropIfReplicationStateWasReset(
+            member,
+            super.install(member, request)
+                .whenComplete(
+                    (raftResponse, error) -> {
+                      if (error == null && isOk(raftResponse)) {
+                        lastContact.recordContact(member.id());
+                      }
+                    }));
+  }
+
+  @Override
+  public void registerAppendHandler(
+      Function<AppendRequest, CompletableFuture<AppendResponse>> handler) {
+    super.registerAppendHandler(
+        rejectRequestsUntilClusterJoined(
+            request ->
+                handleAppend(request, handler)
+                    .thenCompose(
+                        raftResponse ->
+                            requireElectionEligibility()
+                                .applyConfigurationsIfAppendSucceeded(request, raftResponse))
+                    .thenCompose(
+                        raftResponse ->
+                            recordLeaderContactAndAwaitLogSync(request, raftResponse))));
+  }
+
+  private CompletableFuture<AppendResponse> handleAppend(
+      AppendRequest request, Function<AppendRequest, CompletableFuture<AppendResponse>> handler) {
+    if (requireElectionEligibility().logGapGuard().lacksEntriesPreceding(request)) {
+      return handler
+          .apply(LogGapGuard.toEmptyHeartbeat(request))
+          .thenApply(LogGapGuard::replaceSuccessWithEmptyLogRejection);
+    }
+    int entriesToSkip =
+        requireElectionEligibility().logPrefixGuard().countEntriesBeforeLogStart(request);
+    return handler.apply(
+        entriesToSkip == 0
+            ? request
+            : EntriesBeforeLogStartFilter.dropLeadingEntries(request, entriesToSkip));
+  }
+
+  /** Wraps a request handler so that it fails while this member has not joined a cluster. */
+  private <Q, A> Function<Q, CompletableFuture<A>> rejectRequestsUntilClusterJoined(
+      Function<Q, CompletableFuture<A>> handler) {
+    return request -> {
+      // The eligibility field is null early in startup, when the port already accepts requests but
+      // the Raft log is not open yet. Treat that state as not joined.
+      ElectionEligibility currentEligibility = eligibility;
+      return currentEligibility != null && currentEligibility.hasJoinedCluster()
+          ? handler.apply(request)
+          : CompletableFuture.failedFuture(
+              new IllegalStateException("this member has not joined its cluster yet"));
+    };
+  }
+
+  @Override
+  public void registerConfigureHandler(
+      Function<ConfigureRequest, CompletableFuture<ConfigureResponse>> handler) {
+    super.registerConfigureHandler(
+        rejectRequestsUntilClusterJoined(
+            request ->
+                requireElectionEligibility()
+                    .stepDownUnlessRequestTermIsStale(request.term())
+                    .thenCompose(
+                        termAccepted ->
+                            termAccepted
+                                ? handler
+                                    .apply(request)
+                                    .thenCompose(
+                                        raftResponse ->
+                                            requireElectionEligibility()
+                                                .rollBackIfNeededAndPersistConfiguration(
+                                                    request, raftResponse))
+                                : failAsStaleOrIneligible())));
+  }
+
+  @Override
+  public void registerPollHandler(Function<PollRequest, CompletableFuture<PollResponse>> handler) {
+    super.registerPollHandler(
+        rejectRequestsUntilClusterJoined(
+            request ->
+                requireElectionEligibility()
+                    .rejectPreVoteIfLeaderIsAlive()
+                    .thenCompose(
+                        rejection ->
+                            rejection
+                                .map(CompletableFuture::completedFuture)
+                                .orElseGet(() -> handlePreVote(request, handler)))));
+  }
+
+  private CompletableFuture<PollResponse> handlePreVote(
+      PollRequest request, Function<PollRequest, CompletableFuture<PollResponse>> handler) {
+    return requireElectionEligibility()
+        .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
+        .thenCompose(allowed -> allowed ? handler.apply(request) : failAsStaleOrIneligible());
+  }
+
+  @Override
+  public void registerVoteHandler(Function<VoteRequest, CompletableFuture<VoteResponse>> handler) {
+    super.registerVoteHandler(
+        rejectRequestsUntilClusterJoined(
+            request ->
+                requireElectionEligibility()
+                    .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
+                    .thenCompose(
+                        allowed -> allowed ? handler.apply(request) : failAsStaleOrIneligible())));
+  }
+
+  @Override
+  public void registerTransferHandler(
+      Function<TransferRequest, CompletableFuture<TransferResponse>> handler) {
+    super.registerTransferHandler(
+        rejectRequestsUntilClusterJoined(
+            request ->
+                requireElectionEligibility()
+                    .successorCatchUpWaiter()
+                    .awaitCatchUp(request.member())
+                    .thenCompose(
+                        allowed ->
+                            allowed
+                                ? handler.apply(request)
+                                : errorResponse(
+                                    TransferResponse.builder(),
+                                    "the member chosen as the next leader has not caught up with"
+                                        + " the leader's log"))));
+  }
+
+  private CompletableFuture<AppendResponse> recordLeaderContactAndAwaitLogSync(
+      AppendRequest request, AppendResponse raftResponse) {
+    if (isOk(raftResponse) && raftResponse.term() == request.term()) {
+      lastContact.recordContact(request.leader().id());
+      boolean committedInTerm =
+          request.prevLogTerm() == request.term()
+              && request.prevLogIndex() <= request.commitIndex();
+      lastContact.recordLeaderCommitIndex(request.term(), request.commitIndex(), committedInTerm);
+    }
+    return syncer.whenSynced().thenApply(synced -> raftResponse);
+  }
+
+  @Override
+  public void registerInstallHandler(
+      Function<InstallRequest, CompletableFuture<InstallResponse>> handler) {
+    super.registerInstallHandler(
+        rejectRequestsUntilClusterJoined(
+            request ->
+                requireElectionEligibility()
+                    .stepDownUnlessRequestTermIsStale(request.term())
+                    .thenCompose(
+                        termAccepted ->
+                            termAccepted ? handler.apply(request) : failAsStaleOrIneligible())
+                    .whenComplete(
+                        (raftResponse, error) -> {
+                          if (error == null && isOk(raftResponse)) {
+                            lastContact.recordContact(request.leader().id());
+                          }
+                        })));
+  }
+
+  @Override
+  public void registerJoinHandler(Function<JoinRequest, CompletableFuture<JoinResponse>> handler) {
+    local.join = handler;
+    super.registerJoinHandler(
+        request -> {
+          log.warn(
+              "Refused a Raft join request from {}. Only `ssyncdctl member add` can add a member.",
+              request.member().memberId());
+          return errorResponse(JoinResponse.builder(), MEMBERSHIP_CHANGE_REFUSAL);
+        });
+  }
+
+  @Override
+  public void registerLeaveHandler(
+      Function<LeaveRequest, CompletableFuture<LeaveResponse>> handler) {
+    local.leave = handler;
+    super.registerLeaveHandler(
+        request -> errorResponse(LeaveResponse.builder(), MEMBERSHIP_CHANGE_REFUSAL));
+  }
+
+  @Override
+  public void registerReconfigureHandler(
+      Function<ReconfigureRequest, CompletableFuture<ReconfigureResponse>> handler) {
+    local.reconfigure = handler;
+    super.registerReconfigureHandler(
+        request -> errorResponse(ReconfigureResponse.builder(), MEMBERSHIP_CHANGE_REFUSAL));
+  }
+
+  private static <T extends RaftResponse> CompletableFuture<T> errorResponse(
+      RaftResponse.Builder<?, T> responseBuilder, String reason) {
+    return CompletableFuture.completedFuture(
+        responseBuilder
+            .withStatus(RaftResponse.Status.ERROR)
+            .withError(RaftError.Type.ILLEGAL_MEMBER_STATE, reason)
+            .build());
+  }
+
+  @Override
+  public void registerOpenSessionHandler(
+      Function<OpenSessionRequest, CompletableFuture<OpenSessionResponse>> handler) {
+    local.open = handler;
+    super.registerOpenSessionHandler(
+        request ->
+            StateMachineServiceType.isValidAtomixOpenSessionRequest(request)
+                ? handler.apply(request)
+                : errorResponse(
+                    OpenSessionResponse.builder(), "the requested Raft service does not exist"));
+  }
+
+  @Override
+  public void registerCloseSessionHandler(
+      Function<CloseSessionRequest, CompletableFuture<CloseSessionResponse>> handler) {
+    local.close = handler;
+    super.registerCloseSessionHandler(handler);
+  }
+
+  @Override
+  public void registerKeepAliveHandler(
+      Function<KeepAliveRequest, CompletableFuture<KeepAliveResponse>> handler) {
+    local.keepAlive = handler;
+    super.registerKeepAliveHandler(handler);
+  }
+
+  @Override
+  public void registerCommandHandler(
+      Function<CommandRequest, CompletableFuture<CommandResponse>> handler) {
+    Function<CommandRequest, CompletableFuture<CommandResponse>> guarded =
+        request -> handler.apply(request).thenCompose(this::awaitLogSyncIfSoleVoter);
+    local.command = guarded;
+    super.registerCommandHandler(guarded);
+  }
+
+  /**
+   * Delays the response until the log is synced if this member is the only voter. A sole voter
+   * commits without append responses, which normally trigger the sync.
+   */
+  private CompletableFuture<CommandResponse> awaitLogSyncIfSoleVoter(CommandResponse raftResponse) {
+    if (!requireElectionEligibility().isSoleVoter()) {
+      return CompletableFuture.completedFuture(raftResponse);
+    }
+    return syncer.whenSynced().thenApply(synced -> raftResponse);
+  }
+
+  private static boolean isOk(RaftResponse raftResponse) {
+    return raftResponse.status() == RaftResponse.Status.OK;
+  }
+}

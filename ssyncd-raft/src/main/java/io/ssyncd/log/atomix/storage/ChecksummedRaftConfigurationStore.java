@@ -1,0 +1,31 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.atomix.protocols.raft.storage.RaftStorage;
+import io.atomix.protocols.raft.storage.system.Configuration;
+import io.atomix.protocols.raft.storage.system.MetaStore;
+import io.atomix.utils.serializer.Serializer;
+import io.ssyncd.log.atomix.base.ChecksummedFile;
+import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
+
+/**
+ * An Atomix metadata store that also keeps a checksummed copy of the Raft configuration. Atomix
+ * 3.1.12 overwrites its own file in place and without a checksum. The copy is written first and
+ * atomically, and takes precedence at startup, see {@link RaftConfigurationFile}.
+ *
+ * <p>Used on the Raft thread.
+ */
+public final class ChecksummedRaftConfigurationStore extends MetaStore {
+  private final ChecksummedFile backupCopy;
+  private final Serializer serializer = Serializer.using(RaftKryoRegistrations.STORAGE);
+
+  public ChecksummedRaftConfigurationStore(RaftStorage storage) {
+    super(storage, Serializer.using(RaftKryoRegistrations.STORAGE));
+    this.backupCopy = RaftConfigurationFile.backupFile(storage.directory().toPath());
+  }
+
+  @Override
+  public synchronized void storeConfiguration(Configuration configuration) {
+    backupCopy.write(serializer.encode(configuration));
+    super.storeConfiguration(configuration);
+  }
+}

@@ -1,0 +1,205 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.atomix.protocols.raft.storage.log.RaftLogReader;
+import io.atomix.protocols.raft.storage.log.RaftLogWriter;
+import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
+import io.atomix.storage.StorageException;
+import io.atomix.storage.journal.Indexed;
+import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.base.RaftLogEventCounters;
+import io.ssyncd.log.atomix.disk.SegmentPreallocator;
+import java.io.IOException;
+import java.util.function.LongSupplier;
+
+/**
+ * Wraps Atomix's log writer to keep the Raft log durable. Runs on the Raft thread.
+ *
+ * <p>On each append, this class marks the log as needing an fsync, and reserves disk space through
+ * {@link SegmentPreallocator}.
+ *
+ * <p>Before each truncation, it lowers the on-disk record of the highest index that this member has
+ * acknowledged. A truncation happens only when a leader overwrites entries from earlier terms (Raft
+ * paper, section 5.3).
+ */
+public final class DurabilityTrackingLogWriter extends RaftLogWriter {
+  private final RaftLogWriter delegate;
+  private final RaftLogReader reader;
+  private final LongSupplier commitIndex;
+  private final SegmentPreallocator preallocator;
+  private final LogEndTracker logEnd;
+  private final AckRecordingDisk ledger;
+  private final LogSyncer syncer;
+  private final RaftLogEventCounters counters;
+  private final FatalErrorHandler halt;
+
+  /**
+   * The components that take part in each log write.
+   *
+   * @param logEnd tracks the last entry of the log
+   * @param ackRecorder stores the acknowledged index, which is lowered before a truncation
+   * @param syncer is notified of every write
+   */
+  public record LogWriteComponents(
+      SegmentPreallocator preallocator,
+      LogEndTracker logEnd,
+      AckRecordingDisk ackRecorder,
+      LogSyncer syncer,
+      RaftLogEventCounters counters,
+      FatalErrorHandler fatalErrorHandler) {}
+
+  /**
+   * @param reader the log reader that Atomix's Raft roles share
+   * @param commitIndex supplies the commit index, up to which the log is never truncated
+   * @throws IOException if the end of the log cannot be determined
+   */
+  public DurabilityTrackingLogWriter(
+      RaftLogWriter delegate,
+      RaftLogReader reader,
+      LongSupplier commitIndex,
+      LogWriteComponents guards)
+      throws IOException {
+    super(null, null);
+    this.delegate = delegate;
+    this.reader = reader;
+    this.commitIndex = commitIndex;
+    this.preallocator = guards.preallocator;
+    this.logEnd = guards.logEnd;
+    this.ledger = guards.ackRecorder;
+    this.syncer = guards.syncer;
+    this.counters = guards.counters;
+    this.halt = guards.fatalErrorHandler;
+    zeroStaleBytesAfterLogEndAndSync();
+  }
+
+  private interface IoAction {
+    void run() throws IOException;
+  }
+
+  private void runOrHalt(IoAction step) {
+    halt.throwIfHalted();
+    try {
+      step.run();
+    } catch (IOException e) {
+      throw halt.halt("cannot write to the Raft log: " + e, e);
+    }
+  }
+
+  @Override
+  public <T extends RaftLogEntry> Indexed<T> append(T entry) {
+    runOrHalt(preallocator::preallocateSpaceForNextEntry);
+    Indexed<T> appended;
+    try {
+      appended = delegate.append(entry);
+    } catch (StorageException.TooLarge e) {
+      // Rethrow without halting, because an oversized entry fails only its own proposal.
+      counters.tooLarge.increment();
+      throw e;
+    } catch (StorageException | InternalError e) {
+      // The disk is probably full; the JVM reports SIGBUS in a mapped file as an InternalError.
+      // Halt, because Atomix would remain the leader without responding to any request.
+      throw halt.halt("cannot write to the Raft log, probably because the disk is full: " + e, e);
+    }
+    logEnd.advanceTo(entry.term(), appended.index());
+    syncer.markDirty();
+    runOrHalt(() -> preallocator.onAppended(appended.size()));
+    return appended;
+  }
+
+  @Override
+  public void append(Indexed<RaftLogEntry> entry) {
+    throw new UnsupportedOperationException("appending at a given log index is not supported");
+  }
+
+  @Override
+  public void truncate(long index) {
+    if (index < delegate.getLastIndex()) {
+      if (index < commitIndex.getAsLong()) {
+        // Reject the truncation of committed entries. Atomix would reject it too, but by then
+        // prepareForTruncation would already have lowered the acknowledged index on disk.
+        throw new IndexOutOfBoundsException(
+            "cannot truncate the Raft log at index "
+                + index
+                + " because committed entries would be lost");
+      }
+      prepareForTruncation(index);
+      delegate.truncate(index);
+      runOrHalt(this::zeroStaleBytesAfterLogEndAndSync);
+    }
+  }
+
+  /**
+   * Discards the local log and restarts it at the given index. Atomix calls this on a follower when
+   * the leader sends entries from the start of the leader's log.
+   *
+   * <p>The log is left unchanged if all entries before that index are present and committed. That
+   * is safe, because committed entries are identical on the leader and the follower.
+   *
+   * <p>When the log is discarded, the Raft server's main log reader is reset too, because the
+   * reader's segment may have been closed (see {@link ReaderSafeCompaction}). Atomix itself resets
+   * the reader that feeds the state machine.
+   */
+  @Override
+  public void reset(long index) {
+    if (index - 1 <= commitIndex.getAsLong() && index - 1 <= delegate.getLastIndex()) {
+      return;
+    }
+    // Atomix is about to delete all log segments. First forget which entries this member has
+    // acknowledged, or the startup check would report them as lost after a crash. The snapshot now
+    // holds those entries, and this member votes only for candidates whose logs reach the
+    // snapshot's index (Raft paper, section 5.4.1).
+    prepareForTruncation(0);
+    delegate.reset(index);
+    reader.reset(index);
+    logEnd.advanceTo(logEnd.current().term(), delegate.getLastIndex());
+    runOrHalt(this::zeroStaleBytesAfterLogEndAndSync);
+  }
+
+  /**
+   * Overwrites the bytes of removed entries after the end of the log with zeros, and syncs the
+   * zeros before any new entry is appended. The disk may reorder writes, so after a crash a removed
+   * entry could otherwise reappear directly after a new one.
+   */
+  private void zeroStaleBytesAfterLogEndAndSync() throws IOException {
+    if (preallocator.zeroStaleBytesAfterLogEndIfAny()) {
+      ledger.sync();
+    }
+  }
+
+  private void prepareForTruncation(long index) {
+    if (index < delegate.getLastIndex()) {
+      counters.truncations.increment();
+    }
+    runOrHalt(() -> ledger.prepareForTruncationAfter(index));
+    syncer.markDirty();
+  }
+
+  @Override
+  public long getLastIndex() {
+    return delegate.getLastIndex();
+  }
+
+  @Override
+  public Indexed<RaftLogEntry> getLastEntry() {
+    return delegate.getLastEntry();
+  }
+
+  @Override
+  public long getNextIndex() {
+    return delegate.getNextIndex();
+  }
+
+  @Override
+  public void commit(long index) {
+    delegate.commit(index);
+  }
+
+  @Override
+  public void flush() {
+    delegate.flush();
+  }
+
+  @Override
+  public void close() {
+    delegate.close();
+  }
+}

@@ -1,0 +1,97 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.node.Endpoint;
+import io.ssyncd.session.Feed;
+import java.io.IOException;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Shields callers from a missing or faulty {@link Endpoint}, which is the plug-in code that
+ * accesses a proxy or kernel tables. An unchecked exception is logged at a limited rate and does
+ * not reach the caller.
+ *
+ * <p>Thread-safe. Each call runs on the caller's thread and must not block.
+ */
+final class ExceptionCatchingEndpoint {
+  /**
+   * Uses {@link LocalFeed}'s logger, so that operators can configure the messages of all related
+   * classes under one name.
+   */
+  private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
+
+  private final Feed feed;
+  private final @Nullable Endpoint endpoint;
+
+  /**
+   * Limits the rate of error logging for this endpoint alone, so that one endpoint's errors cannot
+   * suppress another's.
+   */
+  private final RepeatedFailure internalErrors = new RepeatedFailure();
+
+  /**
+   * @param endpoint the plug-in's endpoint, or null if it could not be opened
+   */
+  ExceptionCatchingEndpoint(Feed feed, @Nullable Endpoint endpoint) {
+    this.feed = feed;
+    this.endpoint = endpoint;
+  }
+
+  boolean isOpen() {
+    return endpoint != null;
+  }
+
+  /**
+   * Returns the unguarded endpoint, for a caller that handles failures itself.
+   *
+   * @throws IOException if the endpoint could not be opened
+   */
+  Endpoint requireOpen() throws IOException {
+    if (endpoint == null) {
+      throw new IOException("replication of " + feed + " cannot be started on this host");
+    }
+    return endpoint;
+  }
+
+  /** Returns the query's result, or {@code fallback} if the endpoint is missing or throws. */
+  <T> T queryOrFallback(Function<Endpoint, T> query, T fallback) {
+    try {
+      return endpoint == null ? fallback : query.apply(endpoint);
+    } catch (RuntimeException | LinkageError e) {
+      logInternalError(e);
+      return fallback;
+    }
+  }
+
+  /** Evaluates the condition. The result is false if the endpoint is missing or throws. */
+  boolean isOpenAndMatches(Predicate<Endpoint> condition) {
+    return queryOrFallback(condition::test, /* fallback= */ false);
+  }
+
+  /** Runs the action unless the endpoint is missing. */
+  void runIfOpen(Consumer<Endpoint> action) {
+    boolean unused =
+        isOpenAndMatches(
+            end -> {
+              action.accept(end);
+              return true;
+            });
+  }
+
+  void logInternalError(Throwable error) {
+    long occurrences = internalErrors.toSay(System.nanoTime());
+    if (occurrences > 0) {
+      log.error(
+          "{}: Internal error while reading or writing records ({} occurrences since the last"
+              + " report).",
+          feed,
+          occurrences,
+          error);
+    }
+  }
+}

@@ -1,0 +1,237 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.FollowedSinks;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.base.CancellableTask;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tracks a follower's periodic writes (standby sync) of one farm or record kind to Pound or the
+ * kernel: what has changed since the last write, and when the next write is due.
+ *
+ * <p>The thread that applies log entries records changes, and any thread may read the status. All
+ * other methods run on the node thread.
+ */
+final class StandbySyncTracker {
+  /** If more tables or maps than this have changed, the next write covers all of them. */
+  private static final int MAX_DIRTY_SCOPES = 256;
+
+  /**
+   * How often a follower compares all its kernel tables with the replicated state, to detect
+   * changes made by other programs.
+   */
+  private static final Duration FULL_SYNC_INTERVAL = Duration.ofMinutes(1);
+
+  private final LocalFeed local;
+  private final Backoff retry;
+
+  private final Set<Scope> dirtyScopes = new TreeSet<>();
+  private boolean fullSyncNeeded = true;
+
+  /**
+   * The number of applied log entries that changed the records of this farm or record kind. Starts
+   * at 1, so that Pound or the kernel counts as outdated until the first write.
+   */
+  private long changeCount = 1;
+
+  private long writtenChangeCount;
+
+  /**
+   * The time since which Pound or the kernel has been waiting for a write of all records. Such a
+   * write is needed at startup and after Pound or the kernel has lost its records. Null once the
+   * write has finished.
+   */
+  private @Nullable Long initialSyncSinceNanos = System.nanoTime();
+
+  /**
+   * Whether a growing backlog may start the next write before the configured interval has passed.
+   */
+  private boolean mayWriteEarly;
+
+  private long changeCountAtWriteStart;
+
+  private long dueNanos = System.nanoTime();
+  private long lastFullSyncNanos = System.nanoTime();
+  private long writes;
+  private long records;
+  private volatile @Nullable String pauseReason;
+  private volatile @Nullable CancellableTask<?> write;
+
+  /**
+   * The total number of session changes that clients had caused in the local Pound at the last call
+   * of {@link #hasRecentTraffic}.
+   */
+  private long traffic;
+
+  private @Nullable Long trafficNanos;
+
+  /**
+   * Creates the tracker for one farm or record kind. Its first write covers all records.
+   *
+   * @param retry the backoff after failed writes
+   */
+  StandbySyncTracker(LocalFeed local, Backoff retry) {
+    this.local = local;
+    this.retry = retry;
+  }
+
+  Feed feed() {
+    return local.feed();
+  }
+
+  LocalFeed localFeed() {
+    return local;
+  }
+
+  /**
+   * Records that a log entry changed the given farms, tables or maps. An empty set means all of
+   * them.
+   */
+  synchronized void onReplicatedRecordsChanged(Set<Scope> scopes) {
+    changeCount++;
+    fullSyncNeeded |= scopes.isEmpty();
+    markScopesForNextWrite(scopes);
+  }
+
+  /**
+   * Records that the given farms, tables or maps lost their local contents and must be rewritten.
+   */
+  synchronized void onLocalRecordsLost(Set<Scope> scopes, long nowNanos) {
+    if (!scopes.isEmpty()) {
+      // Count at least one change as unwritten, so that a write becomes due and restores the
+      // records that Pound or the kernel lost.
+      changeCount += changeCount == writtenChangeCount ? 1 : 0;
+      initialSyncSinceNanos =
+          initialSyncSinceNanos == null ? Long.valueOf(nowNanos) : initialSyncSinceNanos;
+      markScopesForNextWrite(scopes);
+    }
+  }
+
+  private void markScopesForNextWrite(Set<Scope> scopes) {
+    dirtyScopes.addAll(scopes);
+    fullSyncNeeded |= dirtyScopes.size() > MAX_DIRTY_SCOPES;
+    if (fullSyncNeeded) {
+      dirtyScopes.clear();
+    }
+  }
+
+  /** Returns the number of log entries whose changes have not been written to the sink. */
+  synchronized long countLogEntriesNotYetWrittenToSink() {
+    return changeCount - writtenChangeCount;
+  }
+
+  /** Returns whether changes are pending and the next write may start now. */
+  synchronized boolean isWriteDue(long nowNanos) {
+    // Compare kernel tables in full at regular intervals. Pound is exempt, because reading all its
+    // sessions is expensive.
+    fullSyncNeeded |=
+        nowNanos - lastFullSyncNanos >= FULL_SYNC_INTERVAL.toNanos() && !feed().kind().isProxy();
+    boolean due =
+        nowNanos - dueNanos >= 0
+            || (mayWriteEarly && local.backlog().isBacklogLargeEnoughForEarlyWrite());
+    return write == null && due && (fullSyncNeeded || !dirtyScopes.isEmpty());
+  }
+
+  /** Starts a write of the pending changes and resets the set of pending changes. */
+  CancellableTask<List<ScopeReport>> startWrite(
+      TableView table, WriteOrder.Fence abortCheck, boolean proxyMayHaveClients) {
+    Set<Scope> scopes;
+    synchronized (this) {
+      scopes = fullSyncNeeded ? Set.of() : Set.copyOf(dirtyScopes);
+      changeCountAtWriteStart = changeCount;
+      dirtyScopes.clear();
+      fullSyncNeeded = false;
+    }
+    lastFullSyncNanos = scopes.isEmpty() ? System.nanoTime() : lastFullSyncNanos;
+    WriteOrder order =
+        proxyMayHaveClients
+            ? WriteOrder.ofStandbySyncWhileProxyMayServeClients(table, scopes, abortCheck)
+            : WriteOrder.ofStandbySync(table, scopes, abortCheck);
+    CancellableTask<List<ScopeReport>> now =
+        local.writer().queueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.STANDBY_SYNC);
+    write = now;
+    return now;
+  }
+
+  /** Cancels the running write, if any. Thread-safe. */
+  void cancelWrite() {
+    CancellableTask<?> now = write;
+    if (now != null) {
+      now.cancel();
+    }
+  }
+
+  /**
+   * Records the end of a write and schedules the next one.
+   *
+   * @param reports null if the write failed or was cancelled, which forces a full sync
+   * @param delayBeforeNextWrite the delay before the next write after a success
+   */
+  synchronized void onWriteEnded(
+      @Nullable List<ScopeReport> reports, Duration delayBeforeNextWrite) {
+    write = null;
+    if (reports == null) {
+      fullSyncNeeded = true;
+    } else {
+      // Mark the changes as written only if no records are missing from the sink, so that the
+      // status keeps showing a lag while the sink refuses records.
+      writtenChangeCount =
+          local.health().describeMissingRecords() == null
+              ? changeCountAtWriteStart
+              : writtenChangeCount;
+      initialSyncSinceNanos = null;
+      writes++;
+      records += reports.stream().mapToLong(each -> each.applied() + each.removed()).sum();
+      retry.reset();
+    }
+    mayWriteEarly = reports != null && delayBeforeNextWrite.compareTo(Readiness.MAX_DELAY) <= 0;
+    dueNanos =
+        System.nanoTime() + (reports == null ? retry.nextDelay() : delayBeforeNextWrite).toNanos();
+  }
+
+  /**
+   * Returns whether clients have changed a session in the local Pound within {@code window}.
+   *
+   * @param clientEventCount the total number of such changes so far, which is stored for comparison
+   *     with the next call
+   */
+  boolean hasRecentTraffic(long clientEventCount, long nowNanos, Duration window) {
+    if (trafficNanos == null || clientEventCount != traffic) {
+      // On the first call, only store the event count as a baseline. Events counted so far occurred
+      // before this member became a follower, and so are not recent traffic.
+      boolean first = trafficNanos == null;
+      trafficNanos = first ? nowNanos - window.toNanos() : nowNanos;
+      traffic = clientEventCount;
+    }
+    return nowNanos - trafficNanos < window.toNanos();
+  }
+
+  /**
+   * Returns whether Pound or the kernel has been waiting longer than {@code threshold} for a write
+   * of all records, as is needed at startup and after its records were lost.
+   */
+  synchronized boolean isInitialSyncOverdue(long nowNanos, Duration threshold) {
+    return initialSyncSinceNanos != null && nowNanos - initialSyncSinceNanos > threshold.toNanos();
+  }
+
+  /** Sets the reason why standby sync is paused, or null if it is running. */
+  void setPauseReason(@Nullable String why) {
+    pauseReason = why;
+  }
+
+  /** Returns the standby sync status for display. Thread-safe. */
+  synchronized FollowedSinks.Sink standbySyncStatus() {
+    return new FollowedSinks.Sink(
+        local.feed(), countLogEntriesNotYetWrittenToSink(), writes, records, pauseReason);
+  }
+}

@@ -1,0 +1,97 @@
+package io.ssyncd.node.history;
+
+import io.ssyncd.log.Entry;
+import java.util.LinkedHashSet;
+import java.util.Set;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Determines from the Raft log alone which entries took effect. It skips duplicate entries and
+ * batches from deposed leaders by the same rules as {@link io.ssyncd.table.SessionTable}.
+ *
+ * <p>Each batch names its epoch, which is the log index of the entry with which its leader took
+ * over. That entry may have been compacted away. The first batch in the log is then assumed to be
+ * valid, unless a later batch shows that a newer leader had already taken over.
+ */
+final class StaleOrDuplicateEntryFilter {
+  private static final int MAX_REQUESTS = 4096;
+
+  private final Set<UUID> requests = new LinkedHashSet<>();
+  private long firstLogIndex;
+  private long epoch;
+  private long sequence;
+  private @Nullable String ingester;
+  private boolean epochAssumed;
+
+  /**
+   * @param firstLogIndex the oldest index that the Raft log still contains
+   */
+  StaleOrDuplicateEntryFilter(long firstLogIndex) {
+    this.firstLogIndex = firstLogIndex;
+  }
+
+  /**
+   * Returns whether the state machine applied this batch, which requires that it is the current
+   * leader's next batch in sequence. If so, advances the expected sequence number.
+   */
+  boolean acceptIfNextInSequence(Entry.Batch batch) {
+    if (!epochAssumed && epoch == 0) {
+      return assumeProposerOfBatchIsLeader(batch);
+    }
+    boolean inTurn =
+        batch.epoch() == epoch
+            && batch.ingester().equals(ingester)
+            && batch.sequence() == sequence + 1;
+    if (inTurn) {
+      sequence = batch.sequence();
+    }
+    return inTurn;
+  }
+
+  /**
+   * After log compaction, this filter assumes that the first remaining batch came from the current
+   * leader. This method discards that assumption if the given batch shows that a newer leader had
+   * already taken over in the compacted part of the log.
+   *
+   * @return true if the assumption was discarded
+   */
+  boolean forgetAssumedLeaderIfBatchContradictsIt(Entry.Batch batch) {
+    boolean refuted = epochAssumed && batch.epoch() > epoch && batch.epoch() < firstLogIndex;
+    if (refuted) {
+      epoch = 0;
+      epochAssumed = false;
+    }
+    return refuted;
+  }
+
+  private boolean assumeProposerOfBatchIsLeader(Entry.Batch batch) {
+    epochAssumed = true;
+    epoch = batch.epoch();
+    sequence = batch.sequence();
+    ingester = batch.ingester();
+    return true;
+  }
+
+  /** Records a request ID and returns whether this is its first occurrence. */
+  boolean acceptIfNewRequestId(UUID request) {
+    if (!requests.add(request)) {
+      return false;
+    }
+    if (requests.size() > MAX_REQUESTS) {
+      requests.remove(requests.iterator().next());
+    }
+    return true;
+  }
+
+  /**
+   * Starts a new epoch (leadership period), in which batch sequence numbers start again. Called
+   * when a leader's first log entry (OPEN) takes effect, and at the end of a snapshot restore.
+   */
+  void startLeadershipPeriod(long index, @Nullable String leaderName) {
+    epoch = index;
+    sequence = 0;
+    ingester = leaderName;
+    epochAssumed = false;
+  }
+}

@@ -1,0 +1,66 @@
+package io.ssyncd.node.ingest;
+
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * The ingest queue counters of one farm or record kind, accumulated over all terms since the daemon
+ * started. Thread-safe.
+ */
+public final class IngestQueueCounters {
+  private final AtomicLong overflows = new AtomicLong();
+  private final AtomicLong late = new AtomicLong();
+  private final AtomicLong oversized = new AtomicLong();
+  private final AtomicLong refused = new AtomicLong();
+  private volatile int depth;
+  private volatile long lastOversizedNanos;
+
+  void countOverflow() {
+    overflows.incrementAndGet();
+  }
+
+  /** Counts a change that arrived after the leader's term had ended. */
+  void countChangeReceivedAfterTermEnded() {
+    late.incrementAndGet();
+  }
+
+  /** Counts a change that was dropped because it does not fit into a log entry. */
+  void countOversizedChange() {
+    lastOversizedNanos = System.nanoTime();
+    oversized.incrementAndGet();
+  }
+
+  /** Counts a record that was rejected, for example by a record limit. */
+  void countRefusedRecord() {
+    refused.incrementAndGet();
+  }
+
+  void setQueueDepth(int queuedChangeCount) {
+    depth = queuedChangeCount;
+  }
+
+  public int queueDepth() {
+    return depth;
+  }
+
+  public long queueOverflowCount() {
+    return overflows.get();
+  }
+
+  long changesReceivedAfterTermEnded() {
+    return late.get();
+  }
+
+  public long oversizedChangeCount() {
+    return oversized.get();
+  }
+
+  /** Returns whether a change was dropped as too large within the given time. */
+  public boolean hasDroppedOversizedChangeWithin(Duration time, long nowNanos) {
+    return oversized.get() > 0 && nowNanos - lastOversizedNanos < time.toNanos();
+  }
+
+  long refusedRecordCount() {
+    return refused.get();
+  }
+}

@@ -1,0 +1,237 @@
+package io.ssyncd.node.members;
+
+import io.ssyncd.log.Committed;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.DigestReport;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.FailureCause;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.MarkedScopes;
+import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.TableMark;
+import java.time.Duration;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Checks that all members have the same replicated state. A special Raft log entry makes each
+ * member compute a checksum (digest) of its state and publish it in its status message. The leader
+ * proposes such an entry periodically while the state changes, and an operator can request one
+ * through any member.
+ *
+ * <p>{@link #tick} runs on the node thread; the other methods are thread-safe.
+ */
+public final class ReplicaConsistencyChecker {
+  private static final Logger log = LoggerFactory.getLogger(ReplicaConsistencyChecker.class);
+
+  private final Proposer proposer;
+  private final SessionTable table;
+  private final ClusterMemberView members;
+  private final NodeLoop loop;
+  private final NodeTuning tuning;
+  private final Duration interval;
+  private volatile DigestReport latestReport = DigestComparison.of(List.of(), 0);
+  private long markedNanos = System.nanoTime();
+  private boolean proposing;
+
+  /**
+   * @param interval how often the leader starts a comparison while the replicated state changes
+   */
+  public ReplicaConsistencyChecker(
+      Proposer proposer,
+      SessionTable table,
+      ClusterMemberView members,
+      NodeLoop loop,
+      NodeTuning tuning,
+      Duration interval) {
+    this.proposer = proposer;
+    this.table = table;
+    this.members = members;
+    this.loop = loop;
+    this.tuning = tuning;
+    this.interval = interval;
+  }
+
+  /**
+   * Returns the digest of this member's replicated state at the newest log entry that requested a
+   * digest, or null if there is no such entry.
+   */
+  public MemberStatusMessage.@Nullable StateDigest ownDigest() {
+    List<TableMark> marks = table.marks();
+    if (marks.isEmpty()) {
+      return null;
+    }
+    TableMark newest = marks.get(marks.size() - 1);
+    // Add the digests of the individual farms, tables and maps, if they were computed at the same
+    // log index as the overall digest. They are missing if the overall digest was loaded from a
+    // snapshot, or if a newer digest has just replaced them.
+    SortedMap<Scope, MarkedScopes.Marked> scopes =
+        table
+            .marked()
+            .filter(found -> found.index() == newest.index())
+            .map(MarkedScopes::scopes)
+            .orElse(null);
+    return new MemberStatusMessage.StateDigest(
+        newest.index(), newest.digest(), scopes != null, scopes == null ? new TreeMap<>() : scopes);
+  }
+
+  /** Returns the comparison of the digests that the members last reported. */
+  public DigestReport latestReport() {
+    return latestReport;
+  }
+
+  private DigestReport buildReport(long minLogIndex) {
+    return DigestComparison.of(
+        members.listMembers().stream()
+            .map(
+                known ->
+                    new DigestComparison.ReportedDigest(
+                        known.member().name(),
+                        known.member().reachable(),
+                        known.member().role() == Role.LEADER,
+                        known.statusMessage() == null ? null : known.statusMessage().stateDigest()))
+            .toList(),
+        minLogIndex);
+  }
+
+  public static @Nullable Warning digestMismatchWarning(DigestReport report) {
+    return report.differs()
+        ? WarningCatalogue.DIGEST_DIFFERS.createWarning(
+            "The replicated state differs between members at log index "
+                + report.index()
+                + ": "
+                + DigestComparison.describeDigestMismatch(report)
+                + ".")
+        : null;
+  }
+
+  /**
+   * Compares the digests that the members last reported. On the leader, also periodically proposes
+   * a log entry that makes all members compute a new digest. Call several times a second.
+   */
+  public void tick(boolean isLeader) {
+    DigestReport report = compareDigestsAndUpdateLatestReport();
+    boolean due = System.nanoTime() - markedNanos >= interval.toNanos();
+    if (!isLeader || !due || proposing || !(hasStateChangedSinceLastDigest() || report.differs())) {
+      return;
+    }
+    markedNanos = System.nanoTime();
+    proposing = true;
+    var unused =
+        proposeDigestCheckpoint()
+            .whenComplete(
+                (index, error) ->
+                    loop.execute(
+                        () -> {
+                          proposing = false;
+                          if (error != null) {
+                            log.debug(
+                                "The periodic digest comparison could not start: {}",
+                                error.toString());
+                          }
+                        }));
+  }
+
+  /**
+   * Compares the digests that the members last reported. An earlier mismatch stays in the report
+   * until the affected members have been compared again. Otherwise the mismatch would briefly
+   * disappear whenever those members report digests of different log indexes.
+   */
+  private DigestReport compareDigestsAndUpdateLatestReport() {
+    DigestReport before = latestReport;
+    DigestReport now = buildReport(0);
+    boolean settled =
+        now.members().stream()
+            .filter(member -> DigestComparison.hasDiverged(before, member.name()))
+            .noneMatch(member -> member.result() == DigestReport.Result.BEHIND);
+    if (now.differs() || settled) {
+      latestReport = now;
+    }
+    if (now.differs() && !before.differs()) {
+      log.error(
+          "The replicated state differs between members at log index {}: {}. Run ssyncdctl diff to"
+              + " list the records.",
+          now.index(),
+          DigestComparison.describeDigestMismatch(now));
+    } else if (before.differs() && !latestReport.differs()) {
+      log.info(
+          "The replicated state is identical on the compared members at log index {}.",
+          now.index());
+    }
+    return latestReport;
+  }
+
+  private boolean hasStateChangedSinceLastDigest() {
+    List<TableMark> marks = table.marks();
+    return marks.isEmpty() || !marks.get(marks.size() - 1).digest().equals(table.digest());
+  }
+
+  /**
+   * Proposes a log entry that makes every member compute the digest of its state, and returns the
+   * entry's index.
+   */
+  private CompletableFuture<Long> proposeDigestCheckpoint() {
+    return proposer
+        .propose(EntryCodec.encode(new Entry.Mark(UUID.randomUUID())), tuning.commandTimeout())
+        .thenApply(Committed::index);
+  }
+
+  /**
+   * Commits a log entry that makes every member compute a checksum (digest) of its replicated
+   * state, and waits for the reachable members to report their digests.
+   *
+   * @return the comparison, possibly without members that did not report in time; the future fails
+   *     with {@link LogUnavailableException} if the entry cannot be committed
+   */
+  public CompletableFuture<DigestReport> compareMemberDigests() {
+    long until = System.nanoTime() + tuning.commandTimeout().toNanos();
+    CompletableFuture<DigestReport> done = new CompletableFuture<>();
+    var unused =
+        proposeDigestCheckpoint()
+            .whenComplete(
+                (index, error) -> {
+                  if (error != null) {
+                    done.completeExceptionally(toUnavailableException(FailureCause.unwrap(error)));
+                  } else {
+                    loop.execute(() -> awaitDigestsFromAllMembers(index, until, done));
+                  }
+                });
+    return done;
+  }
+
+  private static LogUnavailableException toUnavailableException(Throwable cause) {
+    return cause instanceof LogUnavailableException known
+        ? known
+        : new LogUnavailableException(
+            "The digest request could not be committed to the Raft log: "
+                + FailureCause.messageOf(cause),
+            cause);
+  }
+
+  private void awaitDigestsFromAllMembers(
+      long index, long deadlineNanos, CompletableFuture<DigestReport> done) {
+    DigestReport report = buildReport(index);
+    if (!DigestComparison.isAnyMemberDigestOutstanding(report, index)
+        || System.nanoTime() - deadlineNanos >= 0) {
+      done.complete(report);
+    } else {
+      var unused =
+          loop.schedule(
+              tuning.memberStatusInterval().dividedBy(4),
+              () -> awaitDigestsFromAllMembers(index, deadlineNanos, done));
+    }
+  }
+}

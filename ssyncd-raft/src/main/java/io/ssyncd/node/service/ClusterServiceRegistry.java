@@ -1,0 +1,263 @@
+package io.ssyncd.node.service;
+
+import io.ssyncd.log.Committed;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.ClusterService;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.table.TableView;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The registry of cluster services: additional state machines, such as file sets and datasets, that
+ * share the Raft log. Thread-safe.
+ */
+public final class ClusterServiceRegistry {
+  /**
+   * The maximum number of cluster services. The number is limited because each service adds its
+   * status to the member's status message, which has a maximum size.
+   */
+  public static final int MAX_SERVICES = 3;
+
+  private static final Logger log = LoggerFactory.getLogger(ClusterServiceRegistry.class);
+
+  private final SortedMap<Integer, ClusterService> services = new TreeMap<>();
+  private final SortedMap<Integer, Bytes> statusMessages = new ConcurrentSkipListMap<>();
+
+  /**
+   * @throws IllegalArgumentException if there are too many services, or a service code is invalid
+   *     or duplicated
+   */
+  public ClusterServiceRegistry(List<ClusterService> all) {
+    if (all.size() > MAX_SERVICES) {
+      throw new IllegalArgumentException(
+          all.size() + " cluster services are registered, but the limit is " + MAX_SERVICES);
+    }
+    for (ClusterService service : all) {
+      int code = service.code();
+      if (code < EntryCodec.FIRST_SERVICE || code > 255 || services.put(code, service) != null) {
+        throw new IllegalArgumentException(
+            "the cluster service code " + code + " is invalid or already in use");
+      }
+    }
+  }
+
+  /** Returns the services, keyed by service code. */
+  public SortedMap<Integer, ClusterService> all() {
+    return Collections.unmodifiableSortedMap(services);
+  }
+
+  /**
+   * Returns the status message that each service publishes to the other members, keyed by service
+   * code.
+   */
+  public SortedMap<Integer, Bytes> statusMessagesByServiceCode() {
+    return statusMessages;
+  }
+
+  /** Starts each service and gives it access to the cluster. Call before the Raft log starts. */
+  public void start(
+      ReplicatedLog raft,
+      Proposer proposer,
+      Duration proposalTimeout,
+      ClusterMemberView members,
+      TableView table) {
+    services.forEach(
+        (code, service) ->
+            service.start(
+                new PerServiceClusterLink(code, raft, proposer, proposalTimeout, members, table)));
+  }
+
+  /**
+   * Returns a handler that routes other members' requests to a service by their first byte.
+   *
+   * @param handlerOfOtherRequests handles the requests that belong to no service
+   */
+  public ReplicatedLog.Questions createServiceRequestRouter(
+      ReplicatedLog.Questions handlerOfOtherRequests) {
+    return (from, request) -> {
+      ClusterService targetService = request.length == 0 ? null : services.get(request[0] & 0xFF);
+      return targetService == null
+          ? handlerOfOtherRequests.answer(from, request)
+          : targetService.answer(from, Arrays.copyOfRange(request, 1, request.length));
+    };
+  }
+
+  /**
+   * Notifies all services that this member leads. The future completes when all are ready; see
+   * {@link ClusterService#promoted}.
+   */
+  public CompletableFuture<Void> notifyPromoted(LeaderTerm leaderTerm) {
+    return callEachServiceAndCombineFutures(service -> notifyPromoted(service, leaderTerm));
+  }
+
+  /**
+   * Returns the failover readiness of every resource that the services replicate, such as a file
+   * set or a dataset, keyed by the resource's name.
+   */
+  public Map<String, Readiness> readiness() {
+    Map<String, Readiness> subjects = new TreeMap<>();
+    services.values().forEach(service -> subjects.putAll(service.readiness()));
+    return subjects;
+  }
+
+  /**
+   * Returns how far the member's copies of the services' data, such as file sets and datasets, lag
+   * behind. The result is the sum of {@link ClusterService#lag} over all services.
+   */
+  public long totalReplicationLagOf(String member) {
+    return services.values().stream().mapToLong(service -> service.lag(member)).sum();
+  }
+
+  /** Transfers leadership, running each service's hooks before and after the transfer. */
+  public CompletableFuture<Void> transferLeadershipAndNotifyServices(
+      ReplicatedLog raft, String successor) {
+    return services.isEmpty()
+        ? raft.transfer(successor)
+        : callEachServiceAndCombineFutures(service -> service.beforeTransfer(successor))
+            .thenCompose(ready -> raft.transfer(successor))
+            .thenCompose(
+                led ->
+                    callEachServiceAndCombineFutures(service -> service.afterTransfer(successor)));
+  }
+
+  private CompletableFuture<Void> callEachServiceAndCombineFutures(
+      Function<ClusterService, CompletionStage<Void>> step) {
+    return CompletableFuture.allOf(
+        services.values().stream()
+            .map(service -> step.apply(service).toCompletableFuture())
+            .toArray(CompletableFuture[]::new));
+  }
+
+  /**
+   * Tells one service that this member has become the leader, and returns a future that completes
+   * when the service is ready. If the service fails, the future never completes, so the new leader
+   * waits until {@code promotion.deadline} has passed.
+   */
+  private static CompletableFuture<Void> notifyPromoted(
+      ClusterService service, LeaderTerm leaderTerm) {
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    try {
+      var unused =
+          service
+              .promoted(leaderTerm.firstEntryIndex(), leaderTerm)
+              .whenComplete(
+                  (ready, error) -> {
+                    if (error == null) {
+                      done.complete(null);
+                    } else {
+                      logStartFailure(service, error);
+                    }
+                  });
+    } catch (RuntimeException e) {
+      logStartFailure(service, e);
+    }
+    return done;
+  }
+
+  private static void logStartFailure(ClusterService service, Throwable error) {
+    log.error("Cluster service {} failed to start on this new leader.", service.code(), error);
+  }
+
+  /** One service's access to the Raft log and the other members. */
+  private final class PerServiceClusterLink implements ClusterLink {
+    private final int code;
+    private final ReplicatedLog raft;
+    private final Proposer proposer;
+    private final Duration proposalTimeout;
+    private final ClusterMemberView members;
+    private final TableView table;
+
+    PerServiceClusterLink(
+        int code,
+        ReplicatedLog raft,
+        Proposer proposer,
+        Duration proposalTimeout,
+        ClusterMemberView members,
+        TableView table) {
+      this.code = code;
+      this.raft = raft;
+      this.proposer = proposer;
+      this.proposalTimeout = proposalTimeout;
+      this.members = members;
+      this.table = table;
+    }
+
+    @Override
+    public CompletableFuture<Committed> propose(Bytes content) {
+      return proposer.propose(EntryCodec.encode(new Entry.Service(code, content)), proposalTimeout);
+    }
+
+    @Override
+    public CompletableFuture<byte[]> ask(String member, Bytes request) {
+      ByteBuffer bytes = ByteBuffer.allocate(1 + request.length()).put((byte) code);
+      request.writeTo(bytes);
+      return raft.ask(member, bytes.array());
+    }
+
+    @Override
+    public void publish(Bytes statusMessage) {
+      if (statusMessage.length() > MAX_NOTICE_BYTES) {
+        throw new IllegalArgumentException(
+            "a cluster service's status message of "
+                + statusMessage.length()
+                + " bytes exceeds the size limit");
+      }
+      statusMessages.put(code, statusMessage);
+    }
+
+    @Override
+    public SortedMap<String, Bytes> notices() {
+      return members.statusMessagesOfService(code);
+    }
+
+    @Override
+    public List<Member> members() {
+      return members.asClusterLinkMembers();
+    }
+
+    @Override
+    public Optional<String> host(String member) {
+      return raft.members().stream()
+          .filter(each -> each.name().equals(member))
+          .map(each -> each.address().replaceFirst(":\\d+$", ""))
+          .findAny();
+    }
+
+    @Override
+    public boolean leads() {
+      return raft.status().role() == Role.LEADER;
+    }
+
+    @Override
+    public CompletableFuture<Long> barrier() {
+      return raft.barrier();
+    }
+
+    @Override
+    public TableView table() {
+      return table;
+    }
+  }
+}

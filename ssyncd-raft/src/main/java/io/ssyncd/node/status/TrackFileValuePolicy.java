@@ -1,0 +1,228 @@
+package io.ssyncd.node.status;
+
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.leader.PromotionState;
+import io.ssyncd.node.vip.TrackFile;
+import java.time.Duration;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Chooses the track file value that keepalived adds to this host's VRRP priority. Confined to the
+ * node thread.
+ *
+ * <p>A leader that has restored all records to Pound and the kernel gets the highest value (ready).
+ * A member without a quorum gets a lower value (degraded) once it has restored its local replica.
+ * That value still lets it hold the VIP, because no other member could serve better.
+ */
+public final class TrackFileValuePolicy {
+  private final String self;
+  private final boolean witness;
+  private final Duration deadline;
+  private final NodeConfig.Gate gate;
+  private final BooleanSupplier maintenanceMode;
+  private boolean replicaWritten;
+  private @Nullable Long quorumLostNanos;
+
+  TrackFileValuePolicy(NodeConfig config, BooleanSupplier maintenanceMode) {
+    this.maintenanceMode = maintenanceMode;
+    this.self = config.name();
+    this.witness = config.witness();
+    this.deadline = config.promotion().deadline();
+    this.gate = config.promotion().gate();
+  }
+
+  /** A value for keepalived's track file, with the reason for it. */
+  public record TrackFileValue(int value, String why) {}
+
+  /**
+   * Records that this member, while it had no quorum, wrote its local copy of the replicated
+   * records to Pound and the kernel.
+   */
+  void onRecordsRestoredWithoutQuorum() {
+    replicaWritten = true;
+  }
+
+  /**
+   * Returns whether this member, while it had no quorum, wrote its own copy of the replicated
+   * records to Pound and the kernel. Becomes false again once another member is the leader.
+   */
+  boolean hasRestoredRecordsWithoutQuorum() {
+    return replicaWritten;
+  }
+
+  /**
+   * Returns the track file value for this member's role and quorum state.
+   *
+   * @param hasUnreplicatedSessions whether this member served without a quorum and may have
+   *     unreplicated sessions
+   * @param peerHasUnreplicatedSessions whether another member has such sessions and is about to
+   *     become leader
+   */
+  TrackFileValue trackValueForRoleAndQuorum(
+      PromotionState.PromotionSnapshot promotionSnapshot,
+      LogStatus status,
+      boolean hasUnreplicatedSessions,
+      boolean peerHasUnreplicatedSessions,
+      long nowNanos) {
+    if (witness) {
+      return new TrackFileValue(TrackFile.NOT_READY, "a witness does not serve clients");
+    }
+    if (maintenanceMode.getAsBoolean()) {
+      return new TrackFileValue(TrackFile.FORCE_FAULT, "this member is in maintenance mode");
+    }
+    String leader = status.leader();
+    if (status.quorum() && leader != null && !leader.equals(self)) {
+      // Another member is the leader and can change the replicated records. The copy that this
+      // member wrote to its Pound and kernel therefore no longer counts as current.
+      replicaWritten = false;
+    }
+    replicaWritten |= promotionSnapshot.allRecordsRestored();
+    boolean noQuorum = !status.quorum();
+    quorumLostNanos =
+        !noQuorum ? null : quorumLostNanos == null ? Long.valueOf(nowNanos) : quorumLostNanos;
+    if (noQuorum && replicaWritten) {
+      return new TrackFileValue(
+          TrackFile.DEGRADED,
+          "there is no quorum, but records were restored from the local replica");
+    }
+    if (hasUnreplicatedSessions && !promotionSnapshot.allRecordsRestored()) {
+      // Keep the VIP here, because this host has the newest sessions.
+      return new TrackFileValue(
+          TrackFile.DEGRADED,
+          "this member served clients without a quorum and is waiting to become leader");
+    }
+    if (promotionSnapshot.leads()) {
+      return trackValueForLeader(promotionSnapshot, peerHasUnreplicatedSessions, nowNanos);
+    }
+    boolean waited = quorumLostNanos != null && nowNanos - quorumLostNanos >= deadline.toNanos();
+    return waited
+        ? new TrackFileValue(
+            TrackFile.NOT_READY,
+            "the quorum has been lost for longer than the promotion.deadline setting allows")
+        : notReadyTrackValue(
+            noQuorum
+                ? "there is no quorum, and no records were restored from the local replica"
+                : "another member is the leader");
+  }
+
+  /** How this member's readiness compares with that of the best other member. */
+  enum ReadinessRank {
+    /** No other member is strictly better. */
+    BEST,
+    /** Another member would lose fewer sessions or take over sooner. */
+    BEHIND,
+    /** Another member could serve clients that this member cannot serve. */
+    SERVES_FEWER_CLIENTS
+  }
+
+  /**
+   * Lowers the track file value, and thus the VRRP priority, of a member that has readiness
+   * problems. A leader with problems normally gets {@link TrackFile#DEGRADED}. That is still above
+   * every follower's value, so the leader gets the VIP even if no member is ready.
+   *
+   * @param aboutToHandOver whether this leader lacks the VIP and will soon transfer leadership. If
+   *     so, it does not take the VIP before {@code promotion.deadline}.
+   */
+  TrackFileValue adjustForReadiness(
+      TrackFileValue baseValue,
+      MemberReadiness own,
+      ReadinessRank rank,
+      boolean aboutToHandOver,
+      PromotionState.PromotionSnapshot view,
+      long nowNanos) {
+    if (own.problems().isEmpty()) {
+      return baseValue;
+    }
+    String problems = own.describe();
+    TrackFileValue adjusted = baseValue;
+    if (baseValue.value() == TrackFile.READY) {
+      adjusted =
+          aboutToHandOver && !isPastPromotionDeadline(view, nowNanos)
+              ? notReadyTrackValue("leadership is about to move to another member; " + problems)
+              : new TrackFileValue(TrackFile.DEGRADED, "this leader is not ready; " + problems);
+    }
+    // The code below lowers the priority of a member that is less ready than another. Skip it if
+    // promotion.gate is strict, because keepalived is then in FAULT state on all followers, and
+    // none of them can take the VIP.
+    if (gate == NodeConfig.Gate.STRICT || adjusted.value() < TrackFile.NOT_READY) {
+      return adjusted;
+    }
+    if (rank == ReadinessRank.SERVES_FEWER_CLIENTS) {
+      return new TrackFileValue(
+          TrackFile.CANNOT_SERVE_ALL, "another member can serve more clients; " + problems);
+    }
+    return rank == ReadinessRank.BEHIND && adjusted.value() == TrackFile.NOT_READY
+        ? new TrackFileValue(
+            TrackFile.BEHIND, "another member is better prepared to serve clients; " + problems)
+        : adjusted;
+  }
+
+  /**
+   * Lowers this host's VRRP priority while the replicated state is still empty and another host may
+   * be serving clients. Taking the VIP from that host would lose its unreplicated sessions.
+   *
+   * @param possiblyServingPeer text that says which member may have such sessions; null if there is
+   *     none
+   */
+  TrackFileValue lowerPriorityWhileClusterHasNoRecords(
+      TrackFileValue baseValue,
+      @Nullable String possiblyServingPeer,
+      PromotionState.PromotionSnapshot promotionSnapshot,
+      long nowNanos) {
+    if (possiblyServingPeer == null || baseValue.value() <= TrackFile.NOT_READY) {
+      return baseValue;
+    }
+    String why = "the replicated state is still empty, and " + possiblyServingPeer;
+    return isPastPromotionDeadline(promotionSnapshot, nowNanos)
+        ? new TrackFileValue(TrackFile.NOT_READY, why)
+        : notReadyTrackValue(why);
+  }
+
+  /**
+   * Appends a caveat to the reason without changing the track value. Returns the input if the
+   * caveat is null.
+   */
+  static TrackFileValue appendCaveatToReason(TrackFileValue trackValue, @Nullable String caveat) {
+    return caveat == null
+        ? trackValue
+        : new TrackFileValue(trackValue.value(), trackValue.why() + ", but " + caveat);
+  }
+
+  private boolean isPastPromotionDeadline(
+      PromotionState.PromotionSnapshot promotionSnapshot, long nowNanos) {
+    return nowNanos - promotionSnapshot.electedNanos() >= deadline.toNanos();
+  }
+
+  private TrackFileValue trackValueForLeader(
+      PromotionState.PromotionSnapshot promotionSnapshot,
+      boolean peerHasUnreplicatedSessions,
+      long nowNanos) {
+    boolean late = isPastPromotionDeadline(promotionSnapshot, nowNanos);
+    if (promotionSnapshot.allRecordsRestored() && (late || !peerHasUnreplicatedSessions)) {
+      return new TrackFileValue(
+          TrackFile.READY, "this member is the leader and has finished its promotion");
+    }
+    if (late) {
+      return new TrackFileValue(
+          TrackFile.DEGRADED,
+          "promotion.deadline has passed, and records are still being restored to Pound or the"
+              + " kernel");
+    }
+    if (promotionSnapshot.allRecordsRestored()) {
+      return notReadyTrackValue(
+          "a member that served clients without a quorum is about to become leader");
+    }
+    return notReadyTrackValue(
+        promotionSnapshot.state() == NodeState.DRAINING
+            ? "this member is no longer the leader"
+            : "records are being restored to Pound or the kernel");
+  }
+
+  private TrackFileValue notReadyTrackValue(String why) {
+    return new TrackFileValue(TrackFile.trackValueWhenNotReady(gate), why);
+  }
+}

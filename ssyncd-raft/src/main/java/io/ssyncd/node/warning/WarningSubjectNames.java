@@ -1,0 +1,47 @@
+package io.ssyncd.node.warning;
+
+import io.ssyncd.node.Warning;
+import io.ssyncd.session.Feed;
+
+/**
+ * Builds the names that identify what a warning or a readiness report is about, such as a farm or a
+ * file set; see {@link WarningField#SUBJECT}.
+ */
+public final class WarningSubjectNames {
+  private WarningSubjectNames() {}
+
+  /**
+   * Returns the subject of a warning about replicated records: {@code http FARM} for a Pound farm,
+   * and otherwise the name of the record kind, such as {@code nft}.
+   */
+  public static String ofFeed(Feed feed) {
+    return feed.kind().isProxy() ? feed.toString() : feed.kind().word();
+  }
+
+  /** Returns the value of the {@code subject} field for a warning about the named file set. */
+  public static String ofFileSet(String name) {
+    return "files " + name;
+  }
+
+  /** Returns the value of the {@code subject} field for a warning about the named dataset. */
+  public static String ofDataset(String name) {
+    return "dataset " + name;
+  }
+
+  /**
+   * Fills in a warning's missing fields. The member field defaults to {@code self}, the local
+   * member's name. The subject field defaults to "cluster" or "vip" if the warning belongs to one
+   * of those topics.
+   */
+  public static Warning addDefaultMemberAndSubject(Warning warning, String self) {
+    Warning located = WarningField.MEMBER.addToWarningIfAbsent(warning, self);
+    WarningTopic topic =
+        WarningCatalogue.find(warning.code()).map(WarningCatalogue::topic).orElse(null);
+    if (topic == WarningTopic.CLUSTER) {
+      return WarningField.SUBJECT.addToWarningIfAbsent(located, "cluster");
+    }
+    return topic == WarningTopic.VIP
+        ? WarningField.SUBJECT.addToWarningIfAbsent(located, "vip")
+        : located;
+  }
+}

@@ -1,0 +1,66 @@
+package io.ssyncd.node.feed;
+
+import static io.ssyncd.node.TestCluster.F1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.ScriptedEndpoint;
+import io.ssyncd.node.TestCluster;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.ingest.IngestQueueCounters;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.SessionTable;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Tests that a standby's sink that needs a full write counts as lagging, even if no log entry has
+ * changed its records.
+ */
+class StandbySyncTrackerTest {
+  private static final Duration LONG = Duration.ofSeconds(10);
+
+  private final LocalFeed local =
+      new LocalFeed(
+          F1,
+          new ScriptedEndpoint(F1),
+          null,
+          new NodeLoop("timer"),
+          TestCluster.AWAIT_TIMEOUT,
+          new IngestQueueCounters());
+  private final StandbySyncTracker feed =
+      new StandbySyncTracker(local, new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(1)));
+
+  private void write() throws Exception {
+    List<ScopeReport> reports =
+        feed.startWrite(new SessionTable(), WriteOrder.Fence.NONE, false)
+            .result()
+            .get(20, TimeUnit.SECONDS);
+    feed.onWriteEnded(reports, Duration.ZERO);
+  }
+
+  @Test
+  void standbyReportsLagBeforeFirstWriteAndAfterProxyLosesItsSessions() throws Exception {
+    long later = System.nanoTime() + LONG.multipliedBy(2).toNanos();
+    assertThat(feed.countLogEntriesNotYetWrittenToSink()).isEqualTo(1);
+    assertThat(feed.isInitialSyncOverdue(later, LONG)).isTrue();
+    write();
+    assertThat(feed.countLogEntriesNotYetWrittenToSink()).isZero();
+    assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
+
+    feed.onLocalRecordsLost(Set.of(), later);
+    assertThat(feed.countLogEntriesNotYetWrittenToSink()).isZero();
+    feed.onLocalRecordsLost(Set.of(Scope.farm("f1")), later);
+    feed.onLocalRecordsLost(Set.of(Scope.farm("f1")), later);
+    assertThat(feed.countLogEntriesNotYetWrittenToSink()).isEqualTo(1);
+    assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
+    assertThat(feed.isInitialSyncOverdue(later + LONG.toNanos() + 1, LONG)).isTrue();
+    write();
+    assertThat(feed.countLogEntriesNotYetWrittenToSink()).isZero();
+  }
+}

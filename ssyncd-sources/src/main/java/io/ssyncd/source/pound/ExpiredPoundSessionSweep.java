@@ -1,0 +1,105 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.SessionRecord;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds expired sessions in the replicated state whose deletion no Pound will report. That happens
+ * if their Pound died or its deletion event was lost.
+ *
+ * <p>A session counts as expired when it has been idle for the sum of three times: its TTL, the
+ * throttling interval for last-access updates, and the grace period in {@link
+ * PoundLinkConfig.Expiry}.
+ *
+ * <p>Special cases:
+ *
+ * <ul>
+ *   <li>If the service no longer exists, {@link FarmFile#fallbackTtlMs} is used as the TTL.
+ *   <li>If Pound's running configuration is unknown, the same fallback applies, and sessions that
+ *       Pound still holds are kept.
+ *   <li>If no configuration is available at all, nothing expires.
+ * </ul>
+ */
+final class ExpiredPoundSessionSweep {
+  /** The maximum number of sessions that one sweep deletes. The rest wait for the next sweep. */
+  static final int MAX_REMOVALS = 10_000;
+
+  private final FarmFile farm;
+  private final Mirror mirror;
+  private final PoundLinkConfig config;
+  private final long nowMs;
+  private int sparedByClockStep;
+
+  ExpiredPoundSessionSweep(FarmFile farm, Mirror mirror, PoundLinkConfig config) {
+    this.farm = farm;
+    this.mirror = mirror;
+    this.config = config;
+    this.nowMs = config.clock().clusterTimeMillis();
+  }
+
+  /**
+   * Returns how many sessions were kept because a forward clock step may have made them look
+   * expired.
+   */
+  int expiriesSkippedDueToClockStepCount() {
+    return sparedByClockStep;
+  }
+
+  /**
+   * Returns the keys of the expired sessions among {@code records}, at most {@link #MAX_REMOVALS}.
+   */
+  List<HttpKey> findExpiredKeys(List<SessionRecord> records) {
+    List<HttpKey> keys = new ArrayList<>();
+    for (SessionRecord record : records) {
+      HttpSession session = (HttpSession) record;
+      if (hasExceededTtl(session) && isExpiredOrAbsentInLocalPound(session.key())) {
+        keys.add(session.key());
+        if (keys.size() >= MAX_REMOVALS) {
+          break;
+        }
+      }
+    }
+    return keys;
+  }
+
+  /**
+   * Returns whether a session that has expired in the replicated state may be deleted. Returns
+   * false if the local Pound has reported a more recent use of the session, which may not be
+   * replicated yet.
+   */
+  boolean isExpiredOrAbsentInLocalPound(HttpKey key) {
+    HttpKey localKey = toPoundKey(key);
+    HttpSession reported = localKey == null ? null : mirror.get(localKey);
+    return reported == null || farm.running() != null && hasExceededTtl(reported);
+  }
+
+  /**
+   * Converts a replicated key to the key in the local Pound. Returns null if the farm has no
+   * matching service.
+   */
+  @Nullable HttpKey toPoundKey(HttpKey key) {
+    PoundFarm read = farm.running();
+    return read == null ? key : read.positions(key);
+  }
+
+  private boolean hasExceededTtl(HttpSession session) {
+    long ttl = farm.ttlMs(session.key());
+    if (ttl <= 0) {
+      ttl = farm.fallbackTtlMs();
+    }
+    if (ttl <= 0) {
+      return false;
+    }
+    long life = ttl + config.thinning().intervalMs(ttl) + config.expiry().grace().toMillis();
+    if (session.lastAccessMs() + life >= nowMs) {
+      return false;
+    }
+    boolean spare = config.clock().wasSetForwardWithin(life);
+    sparedByClockStep += spare ? 1 : 0;
+    return !spare;
+  }
+}

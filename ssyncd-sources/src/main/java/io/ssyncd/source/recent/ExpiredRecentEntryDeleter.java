@@ -1,0 +1,71 @@
+package io.ssyncd.source.recent;
+
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.polled.Reporter;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Deletes expired xt_recent entries from the replicated state. An entry is deleted only if the
+ * local kernel table no longer holds it. The kernel table lacks an expired entry if ssyncd removed
+ * the entry on expiry, or never wrote it because it was too old.
+ *
+ * <p>Only existing tables with a configured entry lifetime are checked. Each poller has its own
+ * instance; not thread-safe.
+ */
+final class ExpiredRecentEntryDeleter {
+  /** Extra time before an expired entry is deleted, because the members' clocks differ slightly. */
+  static final Duration GRACE = Duration.ofSeconds(10);
+
+  private static final long SCAN_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
+
+  private final KernelTables tables;
+  private final Reporter reporter;
+  private boolean hasRun;
+  private long lastRunNanos;
+
+  ExpiredRecentEntryDeleter(KernelTables tables, Reporter reporter) {
+    this.tables = tables;
+    this.reporter = reporter;
+  }
+
+  /** Deletes the expired entries of the given tables, at most once per second. */
+  void deleteExpiredIfDue(Set<String> tableNames, long nowNanos) {
+    if (hasRun && nowNanos - lastRunNanos < SCAN_INTERVAL_NANOS) {
+      return;
+    }
+    hasRun = true;
+    lastRunNanos = nowNanos;
+    for (String name : tableNames) {
+      Optional<Duration> persistence = tables.policy(name).persistence();
+      if (persistence.isPresent()) {
+        deleteExpiredEntriesAbsentFromKernel(tables.table(name), persistence.get());
+      }
+    }
+  }
+
+  private void deleteExpiredEntriesAbsentFromKernel(KernelTable table, Duration entryLifetime) {
+    if (!table.lock().tryLock()) {
+      // Another thread is writing the table, so its expired entries are left for the next run.
+      return;
+    }
+    try {
+      long until = tables.overUntil(entryLifetime.plus(GRACE));
+      for (SessionRecord replicatedRecord : reporter.table().records(Scope.table(table.name()))) {
+        if (replicatedRecord instanceof RecentEntry entry && entry.lastSeenMs() <= until) {
+          RecentKey key = entry.key();
+          boolean gone = table.known(RecentAddress.of(key.address())) == null;
+          if (gone && !reporter.delete(key)) {
+            return;
+          }
+        }
+      }
+    } finally {
+      table.lock().unlock();
+    }
+  }
+}

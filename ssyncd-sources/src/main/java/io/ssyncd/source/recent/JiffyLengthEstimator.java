@@ -1,0 +1,77 @@
+package io.ssyncd.source.recent;
+
+import java.io.IOException;
+import java.util.OptionalLong;
+
+/**
+ * Determines the length of a jiffy in nanoseconds from counter readings, rounded to a tick rate
+ * that Linux supports.
+ */
+final class JiffyLengthEstimator {
+  /** The tick rates that Linux supports, in ticks per second (kernel/Kconfig.hz). */
+  static final int[] HZ = {100, 250, 300, 1000};
+
+  /**
+   * The minimum time between two readings of the jiffies counter. It is long enough to tell the
+   * closest tick rates apart: in this time, 250 Hz and 300 Hz differ by 15 ticks.
+   */
+  static final long MIN_SAMPLE_GAP_NANOS = 300_000_000;
+
+  /**
+   * At boot, the jiffies counter starts 300 seconds before the value 2^32 (INITIAL_JIFFIES in
+   * linux/jiffies.h).
+   */
+  private static final double WRAP_SECONDS = 300;
+
+  /**
+   * The uptime must differ from {@link #WRAP_SECONDS} by at least this many seconds for the tick
+   * length to be estimated. The estimate divides by that difference, which can be off by 0.25 s, so
+   * a small difference would make it inaccurate.
+   */
+  private static final double NEAR_WRAP_SECONDS = 30;
+
+  private static final double TOLERANCE = 0.02;
+
+  private JiffyLengthEstimator() {}
+
+  /**
+   * Estimates the tick length from a single reading and the uptime. Returns empty on a 32-bit
+   * kernel, when the counter is near 2^32, or if the result matches no known tick rate.
+   */
+  static OptionalLong estimateFromUptime(JiffiesReader.Reading reading, JiffiesWidth width) {
+    double seconds = reading.sampledAtNanos() / 1e9 - WRAP_SECONDS;
+    if (width == JiffiesWidth.BITS_32 || Math.abs(seconds) < NEAR_WRAP_SECONDS) {
+      return OptionalLong.empty();
+    }
+    return tickNanosIfKnownKernelHz((reading.jiffies() - (1L << 32)) / seconds, 0);
+  }
+
+  /**
+   * Computes the tick length from two readings that are at least {@link #MIN_SAMPLE_GAP_NANOS}
+   * apart.
+   *
+   * @throws IOException if the result matches no tick rate that Linux supports
+   */
+  static long measureTickNanosBetween(
+      JiffiesReader.Reading first, JiffiesReader.Reading second, JiffiesWidth width)
+      throws IOException {
+    double seconds = (second.sampledAtNanos() - first.sampledAtNanos()) / 1e9;
+    double measured = width.since(second.jiffies(), first.jiffies()) / seconds;
+    return tickNanosIfKnownKernelHz(measured, 1.5 / seconds)
+        .orElseThrow(
+            () ->
+                new IOException(
+                    "the jiffies counter runs at "
+                        + Math.round(measured)
+                        + " Hz, which is not a known kernel tick rate"));
+  }
+
+  private static OptionalLong tickNanosIfKnownKernelHz(double measuredHz, double extraToleranceHz) {
+    for (int hz : HZ) {
+      if (Math.abs(measuredHz - hz) <= extraToleranceHz + hz * TOLERANCE) {
+        return OptionalLong.of(1_000_000_000L / hz);
+      }
+    }
+    return OptionalLong.empty();
+  }
+}

@@ -1,0 +1,253 @@
+package io.ssyncd.source.recent;
+
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.polled.Reporter;
+import java.io.IOException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Publishes the changes that one scan of an xt_recent table found, and updates the table's row
+ * cache.
+ */
+final class RecentTableChangePublisher {
+  /**
+   * A row counts as deleted only after this many consecutive scans have missed it, because a scan
+   * of a large table is not atomic.
+   */
+  static final int MISSED_SCANS_BEFORE_DELETE = 2;
+
+  private final KernelTable table;
+  private final RecentTableScan scan;
+  private final JiffiesClock clock;
+  private final Reporter reporter;
+  private @Nullable JiffiesMoment moment;
+  private int newClients;
+
+  RecentTableChangePublisher(
+      KernelTable table, RecentTableScan scan, JiffiesClock clock, Reporter reporter) {
+    this.table = table;
+    this.scan = scan;
+    this.clock = clock;
+    this.reporter = reporter;
+  }
+
+  /**
+   * Publishes the deletion of rows that were already missing from an xt_recent table before the
+   * kernel destroyed that table.
+   *
+   * @param addressesDeletedBeforeTableRemoval the addresses of those rows. It must not include rows
+   *     that vanished only through the table's destruction, because ssyncd restores those.
+   */
+  static void publishDeletionsSeenBeforeTableWasRemoved(
+      KernelTable table,
+      List<RecentAddress> addressesDeletedBeforeTableRemoval,
+      Reporter reporter) {
+    for (RecentAddress address : addressesDeletedBeforeTableRemoval) {
+      if (!reporter.delete(new RecentKey(table.name(), address.toBytes()))) {
+        return;
+      }
+    }
+  }
+
+  /** Returns whether the jiffies clock was read successfully while this scan was processed. */
+  boolean hasJiffiesClockReading() {
+    return moment != null;
+  }
+
+  /** Returns the number of previously unknown rows that packets created. */
+  int newClientCount() {
+    return newClients;
+  }
+
+  /**
+   * Submits for replication each row that is newer in the kernel than in the replicated state.
+   *
+   * @param isFirstScan whether this is the table's first scan since polling started. If this member
+   *     has restored the table as leader, the first scan also replicates the deletion of rows that
+   *     have disappeared since that restore.
+   * @return whether any change was found
+   * @throws IOException if timestamps cannot be converted; the remaining rows are then not
+   *     processed
+   */
+  boolean publishDifferencesFromReplicatedState(boolean isFirstScan)
+      throws IOException, InterruptedException {
+    boolean changed = false;
+    List<CachedRecentRow> absent = scan.isComplete() ? scan.cachedRowsMissingFromScan() : List.of();
+    for (RecentRow row : scan.changedRows()) {
+      CachedRecentRow known = table.rows.get(row.address());
+      boolean same = known != null && known.row.equals(row);
+      if (same && table.isOwn(row, clock.width())) {
+        continue;
+      }
+      RecentKey key = new RecentKey(table.name(), row.address().toBytes());
+      SessionRecord replicatedRecord = reporter.table().get(key);
+      if (row.ttl() == 0 && replicatedRecord instanceof RecentEntry entry && !same) {
+        // The row's IP TTL is 0, so the row was not created by a packet. An operator, or this
+        // daemon before a restart, wrote it through /proc.
+        cacheRow(row).markRestoredWithoutOriginalTimestamp(entry);
+        continue;
+      }
+      RecentEntry entry = toEntry(known, row);
+      if (isFirstScan && replicatedRecord == null && wasDeletedByClusterAfterLastPacket(entry)) {
+        cacheRow(row);
+        continue;
+      }
+      if (replicatedRecord instanceof RecentEntry other && !isNewer(entry, other)) {
+        cacheRow(row);
+        continue;
+      }
+      if (!reporter.put(entry)) {
+        return changed;
+      }
+      cacheRow(row);
+      changed = true;
+    }
+    if (isFirstScan) {
+      changed |= deleteOrForgetRowsMissingFromFirstScan(absent);
+    }
+    return changed;
+  }
+
+  /**
+   * Returns whether the cluster deleted this entry after the client's last packet. If so, the local
+   * kernel's row is a stale leftover from when another member was leader.
+   */
+  private boolean wasDeletedByClusterAfterLastPacket(RecentEntry entry)
+      throws IOException, InterruptedException {
+    long droppedMs =
+        Math.max(
+            reporter.table().droppedAtMs(entry.key()).orElse(Long.MIN_VALUE),
+            reporter.table().clearedOrPurgedAtMs(entry.key().scope()).orElse(Long.MIN_VALUE));
+    return droppedMs != Long.MIN_VALUE
+        && entry.lastSeenMs() + getOrReadJiffiesClock().tickMs() + 1 < droppedMs;
+  }
+
+  private boolean deleteOrForgetRowsMissingFromFirstScan(List<CachedRecentRow> missingRows) {
+    if (table.isTruth()) {
+      // Polling has restarted, and deletions submitted before the restart may never have been
+      // committed. Reset the missed-scan counters, so that those deletions are submitted again once
+      // enough scans have missed the rows.
+      missingRows.forEach(gone -> gone.missedScans = 0);
+      return publishDeletionsOfRowsMissingFromKernel(missingRows);
+    }
+    missingRows.forEach(gone -> table.rows.remove(gone.row.address()));
+    return false;
+  }
+
+  /**
+   * Publishes the changes since the previous scan.
+   *
+   * @return whether any change was found
+   * @throws IOException if timestamps cannot be converted; the next scan finds the changes again
+   */
+  boolean publishChangesSinceLastScan() throws IOException, InterruptedException {
+    List<CachedRecentRow> absent = scan.isComplete() ? scan.cachedRowsMissingFromScan() : List.of();
+    boolean changed = publishDeletionsOfRowsMissingFromKernel(absent);
+    for (RecentRow row : scan.changedRows()) {
+      CachedRecentRow known = table.rows.get(row.address());
+      if (known != null && known.row.equals(row)) {
+        continue;
+      }
+      if (!reporter.put(toEntry(known, row))) {
+        return changed;
+      }
+      newClients += known == null && row.ttl() > 0 ? 1 : 0;
+      cacheRow(row);
+      changed = true;
+    }
+    return changed;
+  }
+
+  /**
+   * On a standby, submits for replication the rows that client packets created or refreshed in the
+   * local kernel.
+   *
+   * @return whether any row was submitted
+   * @throws IOException if timestamps cannot be converted
+   */
+  boolean publishRowsChangedByTrafficOnStandby() throws IOException, InterruptedException {
+    if (scan.isComplete() && !table.isTruth()) {
+      scan.cachedRowsMissingFromScan().forEach(gone -> table.rows.remove(gone.row.address()));
+    }
+    boolean changed = false;
+    for (RecentRow row : scan.changedRows()) {
+      CachedRecentRow known = table.rows.get(row.address());
+      // Skip rows that show no client traffic. The kernel records an IP TTL of 0 for a row that no
+      // packet has touched.
+      if (row.ttl() == 0 || table.isUntouched(row, clock.width())) {
+        continue;
+      }
+      RecentEntry entry = toEntry(known, row);
+      if (!(reporter.table().get(entry.key()) instanceof RecentEntry replicatedRecord)
+          || isNewer(entry, replicatedRecord)) {
+        if (!reporter.put(entry)) {
+          return changed;
+        }
+        changed = true;
+      }
+      cacheRow(row);
+    }
+    return changed;
+  }
+
+  /**
+   * Publishes the deletion of rows that have disappeared from the kernel table, because an operator
+   * or an iptables rule removed them or the full table evicted them. The rows stay cached until the
+   * deletion is committed, so that ssyncd does not write them back to the kernel in the meantime.
+   */
+  private boolean publishDeletionsOfRowsMissingFromKernel(List<CachedRecentRow> missingRows) {
+    boolean changed = false;
+    for (CachedRecentRow gone : missingRows) {
+      RecentKey key = new RecentKey(table.name(), gone.row.address().toBytes());
+      gone.missedScans++;
+      changed |= gone.missedScans <= MISSED_SCANS_BEFORE_DELETE;
+      if (gone.missedScans == MISSED_SCANS_BEFORE_DELETE && !reporter.delete(key)) {
+        return changed;
+      }
+      if (gone.missedScans > MISSED_SCANS_BEFORE_DELETE && reporter.table().get(key) == null) {
+        table.rows.remove(gone.row.address());
+      }
+    }
+    return changed;
+  }
+
+  private RecentEntry toEntry(@Nullable CachedRecentRow cachedRow, RecentRow row)
+      throws IOException, InterruptedException {
+    return cachedRow == null
+        ? CachedRecentRow.toWallClockEntry(table.name(), row, getOrReadJiffiesClock())
+        : cachedRow.toEntry(table.name(), row, getOrReadJiffiesClock());
+  }
+
+  private CachedRecentRow cacheRow(RecentRow row) {
+    CachedRecentRow known = table.rows.get(row.address());
+    if (known == null) {
+      known = new CachedRecentRow(row, null, 0);
+      table.rows.put(row.address(), known);
+    }
+    known.row = row;
+    known.missedScans = 0;
+    known.lastSeenScan = table.scanCount;
+    return known;
+  }
+
+  /**
+   * Returns whether the local entry is newer than the replicated one by more than the rounding
+   * error of the jiffies conversion.
+   */
+  private boolean isNewer(RecentEntry local, RecentEntry replicated)
+      throws IOException, InterruptedException {
+    return local.lastSeenMs() > replicated.lastSeenMs() + getOrReadJiffiesClock().tickMs() + 1;
+  }
+
+  private JiffiesMoment getOrReadJiffiesClock() throws IOException, InterruptedException {
+    JiffiesMoment known = moment;
+    if (known == null) {
+      known = clock.moment();
+      moment = known;
+    }
+    return known;
+  }
+}

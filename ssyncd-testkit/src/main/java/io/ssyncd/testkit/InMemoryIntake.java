@@ -1,0 +1,121 @@
+package io.ssyncd.testkit;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.node.Intake;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.ClearOrPurgeWatermark;
+import io.ssyncd.table.SessionTable;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
+
+/**
+ * A test implementation of {@link Intake}, the queue through which local changes enter replication.
+ * It applies each offered mutation synchronously to a local {@link SessionTable}, without a Raft
+ * log, and records the offered mutations. Thread-safe.
+ */
+public final class InMemoryIntake implements Intake {
+  private static final String MEMBER = "test";
+
+  private final SessionTable table = new SessionTable();
+  private final List<Mutation> offered = new ArrayList<>();
+  private int replacements;
+  private long sequence;
+  private boolean full;
+  private volatile boolean labelsEnabled;
+
+  /** Creates an instance whose replicated state is empty. */
+  public InMemoryIntake() {
+    table.apply(1, EntryCodec.encode(new Entry.Open(MEMBER, new UUID(0, 1))));
+  }
+
+  @Override
+  public synchronized boolean offer(Mutation mutation) {
+    if (full) {
+      return false;
+    }
+    offered.add(mutation);
+    applyAsIfCommittedByAnotherMember(mutation);
+    return true;
+  }
+
+  /**
+   * Applies a mutation as if another member had committed it. The mutation does not appear in
+   * {@link #acceptedMutations}.
+   */
+  public synchronized void applyAsIfCommittedByAnotherMember(Mutation mutation) {
+    long index = table.appliedIndex() + 1;
+    table.apply(
+        index, EntryCodec.encode(new Entry.Batch(MEMBER, 1, ++sequence, List.of(mutation))));
+  }
+
+  /**
+   * Records that all records of one farm, table or map were deleted at the given time, without
+   * actually deleting any. This simulates a member that learned of a bulk deletion, such as a
+   * purge, only from a Raft snapshot.
+   */
+  public synchronized void recordBulkDeletionTimeWithoutDeleting(Scope scope, long atMs) {
+    UUID request =
+        new ClearOrPurgeWatermark(
+                ClearOrPurgeWatermark.ClearOrPurgeTarget.of(scope.kind(), scope), atMs)
+            .encodeAsNewRequestId();
+    table.apply(
+        table.appliedIndex() + 1,
+        EntryCodec.encode(new Entry.Command(request, ClearOrPurgeWatermark.NO_OP)));
+  }
+
+  /**
+   * Simulates a full ingest queue. While the queue is full, {@link #offer} drops every mutation and
+   * returns false.
+   */
+  public synchronized void setQueueFull(boolean queueFull) {
+    full = queueFull;
+  }
+
+  /**
+   * Simulates a cluster in which all members support stable service and backend IDs, which do not
+   * depend on the order in pound.cfg. These IDs are also called labels, and {@link #readsLabels}
+   * then returns true.
+   */
+  public void enableStableServiceAndBackendIds() {
+    labelsEnabled = true;
+  }
+
+  @Override
+  public boolean readsLabels() {
+    return labelsEnabled;
+  }
+
+  @Override
+  public SessionTable table() {
+    return table;
+  }
+
+  @Override
+  public synchronized void replaced() {
+    replacements++;
+  }
+
+  /**
+   * Returns how often a restore of the replicated records was requested through {@link #replaced}.
+   * That method is called when the local Pound or kernel table has lost its records.
+   */
+  public synchronized int localRecordRestoreRequestCount() {
+    return replacements;
+  }
+
+  /**
+   * Returns the mutations accepted since the last call of {@link #clearAcceptedMutations}, in
+   * order.
+   */
+  public synchronized List<Mutation> acceptedMutations() {
+    return List.copyOf(offered);
+  }
+
+  /** Clears the list of offered mutations. The replicated state is not changed. */
+  public synchronized void clearAcceptedMutations() {
+    offered.clear();
+  }
+}

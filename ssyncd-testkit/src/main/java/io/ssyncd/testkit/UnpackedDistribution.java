@@ -1,0 +1,43 @@
+package io.ssyncd.testkit;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * An unpacked ssyncd distribution, whose programs the system tests run.
+ *
+ * @param home the directory that contains {@code bin} and {@code lib}
+ */
+public record UnpackedDistribution(Path home) {
+  /** System property with the distribution's directory. The Maven build sets it. */
+  public static final String PROPERTY = "ssyncd.distribution";
+
+  /** Returns the distribution that the current build produced. */
+  public static UnpackedDistribution currentBuild() {
+    String home = System.getProperty(PROPERTY);
+    if (home == null) {
+      throw new IllegalStateException(
+          "-D" + PROPERTY + "=DIR is not set: the build leaves it in ssyncd-cli/target/ssyncd");
+    }
+    return fromDirectory(Path.of(home));
+  }
+
+  /** Returns the distribution in the directory, after checking that its programs exist. */
+  public static UnpackedDistribution fromDirectory(Path home) {
+    UnpackedDistribution found = new UnpackedDistribution(home.toAbsolutePath());
+    if (!Files.isExecutable(found.ssyncdPath()) || !Files.isExecutable(found.ssyncdctlPath())) {
+      throw new IllegalStateException("no distribution in " + home + ": run mvn package first");
+    }
+    return found;
+  }
+
+  /** Returns the path of the daemon's start script. */
+  public Path ssyncdPath() {
+    return home.resolve("bin/ssyncd");
+  }
+
+  /** Returns the path of the command-line tool. */
+  public Path ssyncdctlPath() {
+    return home.resolve("bin/ssyncdctl");
+  }
+}

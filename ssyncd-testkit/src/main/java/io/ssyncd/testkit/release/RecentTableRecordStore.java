@@ -1,0 +1,92 @@
+package io.ssyncd.testkit.release;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * One IPv4 and one IPv6 xt_recent table on each balancer. An entry is represented as the string
+ * {@code TABLE ADDRESS}.
+ */
+final class RecentTableRecordStore implements RecordStore {
+  static final String IPV4_TABLE = "T4";
+  private static final String IPV6_TABLE = "T6";
+
+  private final BalancerNetwork network;
+
+  /** Creates the xt_recent tables in each balancer's network namespace. */
+  RecentTableRecordStore(BalancerNetwork network) throws IOException, InterruptedException {
+    this.network = network;
+    for (NetworkNamespace balancer : network.namespaces()) {
+      balancer.createRecentTable(IPV4_TABLE, false);
+      balancer.createRecentTable(IPV6_TABLE, true);
+    }
+  }
+
+  @Override
+  public String recordKind() {
+    return "recent";
+  }
+
+  /**
+   * Adds two IPv4 entries and one IPv6 entry to the member's xt_recent tables. Call this at most 50
+   * times, because a table holds only 100 entries by default.
+   */
+  @Override
+  public Set<String> addTestRecords(DaemonMember member, int round) {
+    return Set.of(
+        simulatePacketsAndFormatEntry(member, IPV4_TABLE, "203.0.113." + round, 1),
+        simulatePacketsAndFormatEntry(member, IPV4_TABLE, "203.0.113." + (100 + round), 3),
+        simulatePacketsAndFormatEntry(member, IPV6_TABLE, "2001:db8::" + round, 1));
+  }
+
+  /**
+   * Adds timestamps to an xt_recent entry, as packets from the address would. Returns the entry as
+   * {@code TABLE ADDRESS}.
+   */
+  String simulatePacketsAndFormatEntry(
+      DaemonMember member, String table, String address, int packetCount) {
+    try {
+      for (int i = 0; i < packetCount; i++) {
+        Files.writeString(
+            network.namespaceOf(member).recentTablesDirectory().resolve(table), "+" + address);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return formatEntry(table, address);
+  }
+
+  @Override
+  public Set<String> readRecordsFromPoundOrKernel(DaemonMember member) {
+    Set<String> lines = new HashSet<>();
+    try {
+      for (String table : List.of(IPV4_TABLE, IPV6_TABLE)) {
+        for (String row :
+            Files.readAllLines(
+                network.namespaceOf(member).recentTablesDirectory().resolve(table))) {
+          lines.add(formatEntry(table, row.substring("src=".length(), row.indexOf(' '))));
+        }
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return lines;
+  }
+
+  @Override
+  public String formatRecord(JsonNode item) {
+    return formatEntry(item.path("scope").asText(), item.path("address").asText());
+  }
+
+  private static String formatEntry(String table, String address) {
+    return table + " " + RecordStore.canonicalAddress(address);
+  }
+}
