@@ -14,7 +14,9 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe; never blocks.
  */
 public interface HostRecords {
-  /** A view that translates nothing: every lookup returns an empty result. */
+  /**
+   * An instance that knows no local form of any record, so every lookup returns an empty result.
+   */
   HostRecords NONE = new HostRecords() {};
 
   /**

@@ -19,16 +19,13 @@ public interface TableView {
   @Nullable SessionRecord get(SessionKey key);
 
   /**
-   * Returns when the record with this key was last deleted, in milliseconds since 1970, or empty if
-   * this member remembers no deletion. Re-creating the record does not change the result. A copy in
-   * Pound or the kernel is stale if it has not been used since that time.
+   * Returns when the record with this key was last dropped (deleted), in milliseconds since 1970,
+   * or empty if this member remembers no such deletion. Callers use the time to avoid replicating
+   * an older copy that is still in Pound or the kernel. Re-creating the record does not reset the
+   * time.
    *
-   * <p>These deletions are remembered:
-   *
-   * <ul>
-   *   <li>Pound sessions: only an operator's purge and clear commands.
-   *   <li>Other records: all deletions except those by a clear command.
-   * </ul>
+   * <p>For a Pound session, only the {@code purge} and {@code clear} commands count as a deletion.
+   * For other records, every deletion counts except the {@code clear} command.
    */
   default OptionalLong droppedAtMs(SessionKey key) {
     return OptionalLong.empty();

@@ -154,7 +154,7 @@ class UnpreparedPoundTest {
   }
 
   @Test
-  void vipHolderWhosePoundRefusesSessionsStaysLeaderIfNoTrackFileIsUsed() throws Exception {
+  void leaderWithFaultyPoundStaysLeaderIfItCannotMoveVip() throws Exception {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
     cluster = new TestCluster(directory, "a", "b");
     cluster.vip = List.of(vip);

@@ -138,7 +138,7 @@ final class FileSetScanner {
       } else if (!named) {
         scanResult.addPathWithUnsupportedName(
             parentPrefix + FileNameEncoding.escapedName(file),
-            FileNameEncoding.localeCauseIfNotUtf8OrElse(Cause.NAME));
+            FileNameEncoding.causeOfUndecodableName(Cause.NAME));
       } else if (FileNameEncoding.hasControlCharacter(path)) {
         scanResult.addPathWithUnsupportedName(
             parentPrefix + FileNameEncoding.escapedName(file), Cause.NAME);
@@ -231,7 +231,7 @@ final class FileSetScanner {
     if (!isText || FileNameEncoding.hasControlCharacter(target)) {
       found.unsupported.add(path);
       found.withheld.put(
-          path, isText ? Cause.TARGET : FileNameEncoding.localeCauseIfNotUtf8OrElse(Cause.TARGET));
+          path, isText ? Cause.TARGET : FileNameEncoding.causeOfUndecodableName(Cause.TARGET));
     } else if (FileSetContentRules.linkEscapesRoot(livePath, path, target)) {
       throw unsafePathError(
           path,

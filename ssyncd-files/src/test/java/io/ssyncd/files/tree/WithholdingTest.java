@@ -277,9 +277,8 @@ class WithholdingTest {
         .containsExactlyInAnyOrder(
             new UnpublishablePath("a\\x1Bb", Cause.NAME),
             new UnpublishablePath(
-                "caf\\xE9.html", FileNameEncoding.localeCauseIfNotUtf8OrElse(Cause.NAME)),
-            new UnpublishablePath(
-                "link", FileNameEncoding.localeCauseIfNotUtf8OrElse(Cause.TARGET)));
+                "caf\\xE9.html", FileNameEncoding.causeOfUndecodableName(Cause.NAME)),
+            new UnpublishablePath("link", FileNameEncoding.causeOfUndecodableName(Cause.TARGET)));
     assertThatThrownBy(() -> other.tree().prepareForPublishing(host.etc, base, false))
         .as("--from takes all or nothing")
         .hasMessageContaining("caf\\xE9.html");

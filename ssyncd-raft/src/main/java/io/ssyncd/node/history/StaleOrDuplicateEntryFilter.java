@@ -37,7 +37,8 @@ final class StaleOrDuplicateEntryFilter {
    */
   boolean acceptIfNextInSequence(Entry.Batch batch) {
     if (!epochAssumed && epoch == 0) {
-      return assumeProposerOfBatchIsLeader(batch);
+      assumeProposerOfBatchIsLeader(batch);
+      return true;
     }
     boolean inTurn =
         batch.epoch() == epoch
@@ -65,12 +66,11 @@ final class StaleOrDuplicateEntryFilter {
     return refuted;
   }
 
-  private boolean assumeProposerOfBatchIsLeader(Entry.Batch batch) {
+  private void assumeProposerOfBatchIsLeader(Entry.Batch batch) {
     epochAssumed = true;
     epoch = batch.epoch();
     sequence = batch.sequence();
     ingester = batch.ingester();
-    return true;
   }
 
   /** Records a request ID and returns whether this is its first occurrence. */

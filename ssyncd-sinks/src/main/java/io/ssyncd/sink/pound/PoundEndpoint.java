@@ -204,9 +204,11 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Handles an operator's {@code clear} command. Pound has no command to delete sessions, so this
-   * method deletes nothing and returns an empty map. It only re-reads Pound's sessions, so that a
-   * cleared session is replicated again if its client returns.
+   * Called after an operator has cleared the farm's sessions from the replicated state. Pound keeps
+   * its sessions, because its session socket cannot delete them, so the result is empty.
+   *
+   * <p>This method refreshes ssyncd's list of the sessions in Pound. A client that returns is then
+   * noticed, and its session is replicated again.
    */
   @Override
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes) {

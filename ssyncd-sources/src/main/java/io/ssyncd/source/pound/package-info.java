@@ -2,12 +2,7 @@
  * Implements Pound's session protocol, the connection to a farm's Pound, and the source that
  * ingests its sessions. Start with {@link PoundLink}.
  *
- * <p>In standby mode, a session counts as changed by a client if it arrives as a live event, or if
- * a dump differs both from Pound's last report and from the written session.
- *
- * <p>Two changes to {@code pound.cfg} go undetected if no daemon was running: the replacement of a
- * parent directory, and an edit within about 20 ms of Pound's start (0.1 s for a Pound without a
- * monitor process).
+ * <h2>Labels</h2>
  *
  * <p>A replicated session identifies its listener, service and backend by labels, which are IDs
  * that do not depend on the order in {@code pound.cfg}:
@@ -20,19 +15,19 @@
  *       a redirect, of its configuration line).
  * </ul>
  *
- * <p>The daemon builds several identifying strings for each service from its name (N), its
- * request-matching lines (R) and its listener's address (A). In order of preference, the strings
- * are {@code name N}, {@code requests R} and {@code all A|N|R}. Services with the same name,
- * matching lines and address get the numbered strings {@code 1 A|N|R}, {@code 2 A|N|R} and so on. A
- * session's service label is the hash of the first of these strings that no other service on the
- * same port shares. To write a session to Pound, the daemon looks for a service with an identifying
- * string whose hash equals the session's label. Never change the format of these strings, because
- * their hashes are stored in Raft logs.
+ * <p>A service has these identifying strings, where N is its name, R its request-matching lines and
+ * A its listener's address:
  *
- * <p>The daemon saves the {@code pound.cfg} that each running Pound uses. If the file changed after
- * Pound started and no saved copy exists, {@code status} reports {@code
- * configuration-newer-than-process}. The daemon then cannot compute labels, so it replicates that
- * Pound's sessions with their {@code pound.cfg} positions and writes no sessions to that Pound.
+ * <ol>
+ *   <li>{@code name N}
+ *   <li>{@code requests R}
+ *   <li>{@code all A|N|R}
+ *   <li>{@code 1 A|N|R}, {@code 2 A|N|R} and so on, for services that are otherwise identical
+ * </ol>
+ *
+ * <p>The label comes from the first string that no other service on the same port shares. When the
+ * daemon writes a session to Pound, it accepts a match with any of a service's strings. Never
+ * change these formats, because their hashes are stored in Raft logs.
  *
  * <p>ssyncd's pre-release cannot read labels, so sessions use positions until all members are
  * upgraded. The leader then converts the existing sessions from positions to labels once, which
@@ -40,11 +35,32 @@
  * pre-release still identify backends by position. If you restore such a file after changing {@code
  * pound.cfg}, a session can move to another backend at the same address.
  *
+ * <h2>Changes to pound.cfg</h2>
+ *
+ * <p>The daemon saves the {@code pound.cfg} that each running Pound uses. If the file changed after
+ * Pound started and no saved copy exists, {@code status} reports {@code
+ * configuration-newer-than-process}. The daemon then cannot compute labels, so it replicates that
+ * Pound's sessions with their {@code pound.cfg} positions and writes no sessions to that Pound.
+ *
+ * <p>Two changes to {@code pound.cfg} go undetected if no daemon was running: the replacement of a
+ * parent directory, and an edit within about 20 ms of Pound's start (0.1 s for a Pound without a
+ * monitor process).
+ *
+ * <h2>Sessions created on a standby</h2>
+ *
+ * <p>A standby forwards the sessions that its own clients use. It recognises them by a live event
+ * from Pound. It also forwards a session in a dump that differs both from Pound's previous report
+ * and from the copy that ssyncd last wrote to Pound.
+ *
+ * <h2>Failure detection</h2>
+ *
  * <p>The daemon reads {@code /proc} to detect a stopped Pound process. To detect other hangs, it
  * sends a probe message to Pound's session socket, but only if Pound has sent nothing for 30 s,
  * because each probe adds a line to Pound's log. If another program connects to the session socket,
  * Pound stops sending events to the daemon. The daemon detects such a connection from the socket
  * file's access time and reconnects, with a backoff from 2 s to 5 minutes.
+ *
+ * <h2>Clock steps</h2>
  *
  * <p>Replicated sessions use cluster time, but Pound expires sessions by the host's wall clock,
  * which can step. After a forward step of more than a quarter of the farm's shortest TTL, the

@@ -11,8 +11,8 @@
  *       default in {@code scripts/upgrade-drill}.
  *   <li>Copy the previous release's {@code *.conf} files to {@code
  *       ssyncd-cli/src/test/resources/released/VERSION} and add the new keys.
- *   <li>If the release stores or sends a new format, add that format to {@code StoredDataRecorder}
- *       and {@code WireSamples}.
+ *   <li>If the release stores or sends a new format, add that format to {@code
+ *       UpgradeTestDataRecorder} and {@code WireSamples}.
  *   <li>As root, run {@code scripts/record-baseline VERSION}. The script builds the release and
  *       records the baseline with that build.
  *   <li>Add the version to {@code EarlierReleases.recorded()} and {@code

@@ -14,8 +14,8 @@ import java.util.List;
  * @param directory the unpacked archive, with each member's data directory and a file from {@code
  *     snapshot save}
  * @param expected the state that the release last reported. Every release has {@code digest} and
- *     the counts in {@code sessions}. {@link io.ssyncd.testkit.release.StoredDataRecorder} adds the
- *     full contents.
+ *     the counts in {@code sessions}. {@link io.ssyncd.testkit.release.UpgradeTestDataRecorder}
+ *     adds the full contents.
  */
 public record ReleasedDataArchive(Path directory, JsonNode expected) {
   /** Returns the path of a test resource that was recorded from the given release. */

@@ -25,7 +25,7 @@ import java.util.Set;
  * members' files and a file from {@code ssyncdctl snapshot save}, and {@code expected.json}, with
  * the contents that the release reported.
  */
-public final class StoredDataRecorder {
+public final class UpgradeTestDataRecorder {
   private static final ObjectMapper JSON = new ObjectMapper();
 
   /**
@@ -41,7 +41,7 @@ public final class StoredDataRecorder {
   private final List<Workload> workloads = new ArrayList<>();
   private int round;
 
-  private StoredDataRecorder(ReleaseTestbed testbed) {
+  private UpgradeTestDataRecorder(ReleaseTestbed testbed) {
     this.testbed = testbed;
     cluster = testbed.cluster();
     fileSet = new FileSetWorkload(testbed);
@@ -68,7 +68,7 @@ public final class StoredDataRecorder {
     Path stored = Files.createDirectory(directory.resolve("stored"));
     try (ReleaseTestbed testbed = ReleaseTestbed.create(directory, Set.of(Feature.values()))) {
       JsonNode expected =
-          new StoredDataRecorder(testbed)
+          new UpgradeTestDataRecorder(testbed)
               .runWorkloadsAndBuildExpectedDataJson(stored.resolve("saved.table"));
       testbed.moveDataOfAllMembersTo(stored);
       Files.writeString(output.resolve("expected.json"), expected.toPrettyString() + "\n");
