@@ -81,8 +81,8 @@ final class ReplicationPauseMonitor implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    // Stop the Pound simulator from creating sessions. Its "rate" command creates sessions until
-    // another "rate" command replaces it, so send one that finishes almost at once.
+    // Stop the Pound simulator from creating sessions. A new "rate" command replaces the running
+    // one, so send a "rate" command that finishes almost at once.
     pound.runSimulatorCommand("rate 1 1 end");
     pound.runSimulatorCommand("wait");
     for (WatchStream stream : streams) {

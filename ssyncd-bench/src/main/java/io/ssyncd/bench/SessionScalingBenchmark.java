@@ -168,9 +168,9 @@ final class SessionScalingBenchmark {
   }
 
   /**
-   * Returns whether at least one follower's Pound holds all replicated sessions. The check does not
-   * require both followers, because the benchmark killed one follower's daemon earlier, and that
-   * follower's Pound may have stopped reporting its sessions.
+   * Returns whether at least one follower's Pound holds all replicated sessions. One follower is
+   * enough, because the benchmark killed the other follower's daemon earlier. After such a kill,
+   * Pound may stop sending session events.
    */
   private static boolean isAnyStandbyInSync(DaemonCluster cluster) {
     return cluster.followers().stream()

@@ -81,16 +81,15 @@ public final class ReadinessSummary {
   }
 
   /**
-   * Returns one sentence for each known drawback of a failover, such as "A failover to lb2 would be
-   * delayed ...". The list covers only:
+   * Returns one sentence for each expected impact of a failover, such as "A failover to lb2 would
+   * be delayed ...". An impact counts as expected in two cases:
    *
    * <ul>
-   *   <li>drawbacks that result from the operator's deliberate configuration;
-   *   <li>drawbacks of members whose ssyncd release is too old to report its own failover
-   *       readiness.
+   *   <li>The operator's configuration deliberately causes it.
+   *   <li>The member runs an ssyncd release that is too old to report its own readiness.
    * </ul>
    *
-   * <p>The status shows all other drawbacks as warnings.
+   * <p>The status shows all other impacts as warnings.
    */
   public static List<String> expectedFailoverImpacts(ClusterView status) {
     List<String> lines = new ArrayList<>();

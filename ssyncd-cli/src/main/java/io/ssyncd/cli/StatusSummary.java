@@ -140,9 +140,9 @@ public final class StatusSummary {
   }
 
   /**
-   * Counts the reachable members that are in maintenance mode, using the warning that the status
-   * contains for each such member. A warning from ssyncd 1.0.0 does not name its member, so that
-   * member is assumed to be reachable.
+   * Counts the reachable members that are in maintenance mode. The status contains one warning for
+   * each member in that mode. ssyncd 1.0.0 does not name the member in this warning, so its
+   * warnings are always counted.
    */
   private static long countMembersInMaintenance(ClusterView status) {
     return warningsOfType(status, WarningCatalogue.OUT_OF_SERVICE)

@@ -144,10 +144,10 @@ final class DaemonRunner {
           registerFileSetReloadCallbacks(reload, sets);
         }
       }
-      // Rename the process to "ssyncd" only after the member has started, because keepalived takes
-      // a process with that name as proof that the daemon is running. With an earlier rename,
-      // keepalived could mistake "ssyncd --check" for the daemon, or trust the stale track file
-      // that the previous daemon left.
+      // keepalived treats a process named "ssyncd" as proof that the daemon is running, so set that
+      // name only after the member has started. If the name were set earlier, "ssyncd --check"
+      // could count as a running daemon. keepalived could also act on a stale track file from the
+      // previous daemon.
       if (setsProcessName) {
         ProcessName.renameCurrentProcess("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");

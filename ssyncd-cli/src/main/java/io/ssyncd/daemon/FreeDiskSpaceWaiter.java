@@ -49,9 +49,9 @@ final class FreeDiskSpaceWaiter {
    * Returns whether the free disk space is below the restart threshold, which is 25% above the
    * configured minimum.
    *
-   * <p>The daemon also uses this check to decide whether a full disk stopped the member. Because of
-   * the 25% margin, the check still detects a full disk if a little space has been freed since the
-   * stop.
+   * <p>After the member has stopped with an error, the daemon also calls this method to decide
+   * whether a full disk was the cause. A comparison with the minimum itself would miss that cause
+   * if a little space had been freed since the stop.
    */
   boolean isFreeSpaceTooLowToRestart() {
     return freeBytes() < restartThresholdBytes;

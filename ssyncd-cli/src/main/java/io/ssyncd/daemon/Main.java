@@ -268,8 +268,8 @@ public final class Main implements Callable<Integer> {
   private static int runDaemon(Settings settings, @Nullable Path configFile)
       throws InterruptedException {
     FilePermissionMonitor files = FilePermissionMonitor.forDaemon(settings, configFile);
-    // Skip the host checks in pair mode (two members without a configuration file). In that mode,
-    // the addresses come from the host's own interfaces and need no check.
+    // A daemon without a configuration file runs in pair mode. Skip the host checks in that mode,
+    // because the addresses come from the host's own interfaces.
     List<Warning> setup =
         configFile == null ? List.of() : new SettingsHostCompatibilityCheck(settings).warnings();
     for (Warning warning : collectStartupWarnings(settings, files, setup)) {

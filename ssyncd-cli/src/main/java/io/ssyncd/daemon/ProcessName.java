@@ -74,8 +74,8 @@ public final class ProcessName {
         Files.delete(executableSymlink);
       }
       Files.createSymbolicLink(executableSymlink, Path.of("/bin/cat"));
-      // The link points to /bin/cat, which stays alive by waiting for input on a pipe from the
-      // daemon. When the daemon dies, the pipe closes and cat exits.
+      // Run /bin/cat through the link, so that the child process gets the link's name. cat blocks
+      // reading a pipe from the daemon. When the daemon exits, the pipe closes and cat exits too.
       return new ProcessLauncher(List.of(executableSymlink.toString()))
           .editEnvironment(Map::clear)
           .discardOutput()

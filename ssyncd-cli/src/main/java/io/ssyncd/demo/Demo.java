@@ -76,8 +76,9 @@ public final class Demo {
     Farm farm = Farm.ofSpec(FARM, "3x600,2x600/2x600");
     Path poundCfg = directory.resolve("shop.cfg");
     Files.writeString(poundCfg, PoundCfgWriter.write(farm));
-    // Backdate pound.cfg, because ssyncd distrusts the file if it was modified after Pound started.
-    // The simulated Pounds run in this JVM, so their process is older than the file.
+    // Backdate pound.cfg. If the file is newer than Pound's process, ssyncd cannot be sure that
+    // Pound has loaded it. The simulated Pounds run in this JVM, which started before the file was
+    // written.
     Files.setLastModifiedTime(poundCfg, FileTime.from(Instant.EPOCH));
     SortedMap<String, LogConfig.MemberAddress> members = allocateMemberAddresses();
     for (String name : members.keySet()) {

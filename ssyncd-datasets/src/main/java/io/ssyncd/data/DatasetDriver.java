@@ -23,11 +23,11 @@ import org.jspecify.annotations.Nullable;
  */
 public interface DatasetDriver {
   /**
-   * Discards the driver's cached list of snapshots. Called at the start of each periodic
+   * Discards the driver's cached list of snapshots. Call this method at the start of each
    * replication cycle and each request.
    *
-   * <p>The first call enables caching. A cached list also expires after a short time, or when the
-   * driver changes the disk.
+   * <p>The driver does not cache the list until this method has been called once. The driver also
+   * discards the list after a short time, and whenever it changes the disk.
    */
   default void beginReplicationCycle() {}
 
@@ -41,8 +41,8 @@ public interface DatasetDriver {
    * Completes or undoes disk operations that a crash or an error interrupted. Also creates the
    * location for replicas if it is missing.
    *
-   * @param epoch the Raft log index at which the leadership began; used to name backups of
-   *     conflicting data (preserved copies)
+   * @param epoch the Raft log index at which the leadership began. It becomes part of the name of
+   *     any preserved copy that this call creates.
    */
   void recoverInterruptedOperations(long epoch) throws IOException;
 
@@ -57,11 +57,11 @@ public interface DatasetDriver {
   List<DatasetSnapshot> snapshots() throws IOException;
 
   /**
-   * Starts using the existing data at the live location (where applications write) as the source of
+   * Makes the existing data at the live location (where applications write) the source of
    * replication. That data takes precedence over any replica on this host.
    *
-   * @param epoch the Raft log index at which the leadership began; used to name backups of
-   *     conflicting data (preserved copies)
+   * @param epoch the Raft log index at which the leadership began. It becomes part of the name of
+   *     any preserved copy that this call creates.
    * @return the dataset's ZFS GUID or btrfs UUID
    */
   String adoptExistingDataAsLiveDataset(long epoch) throws IOException;
@@ -81,11 +81,12 @@ public interface DatasetDriver {
   long takeSnapshot(GenerationName name, @Nullable GenerationName baseSnapshot) throws IOException;
 
   /**
-   * Makes the writable dataset inaccessible to applications. If its location holds data that ssyncd
-   * does not replicate, that data is moved to a backup (a preserved copy). Fails with {@link
+   * Makes the writable dataset inaccessible to applications. If the live location holds other data
+   * than the replicated dataset, that data becomes a preserved copy. Fails with {@link
    * DatasetException.FailureReason#BUSY} if the dataset is in use.
    *
-   * @param epoch the Raft log index at which the leadership began; used to name the backup
+   * @param epoch the Raft log index at which the leadership began. It becomes part of the name of
+   *     any preserved copy that this call creates.
    */
   void makeUnavailableToApplications(long epoch) throws IOException;
 
@@ -93,27 +94,29 @@ public interface DatasetDriver {
    * Turns the formerly writable dataset into this member's read-only replica. The caller must first
    * call {@link #makeUnavailableToApplications} and take a snapshot that contains all data.
    *
-   * @param epoch the Raft log index at which the leadership began; used to name backups of
-   *     conflicting data (preserved copies)
+   * @param epoch the Raft log index at which the leadership began. It becomes part of the name of
+   *     any preserved copy that this call creates.
    */
   void convertLiveDatasetToReplica(long epoch) throws IOException;
 
   /**
-   * Rolls the replica back to a snapshot. Newer data is moved to a backup (a preserved copy)
-   * instead of being deleted.
+   * Rolls the replica back to a snapshot. Newer data is kept as a preserved copy instead of being
+   * deleted.
    *
-   * @param targetSnapshot the snapshot to return to, or null to move the entire replica to the
-   *     backup
-   * @param epoch the Raft log index at which the leadership began; used to name the backup
+   * @param targetSnapshot the snapshot to return to, or null to turn the entire replica into a
+   *     preserved copy
+   * @param epoch the Raft log index at which the leadership began. It becomes part of the name of
+   *     any preserved copy that this call creates.
    */
   void rollBackReplica(@Nullable GenerationName targetSnapshot, long epoch) throws IOException;
 
   /**
-   * Prepares to turn the replica's newest snapshot into the writable dataset. {@link
-   * #makeAvailableToApplications} completes the change.
+   * Performs the first of two steps that turn the replica's newest snapshot into the writable
+   * dataset. Applications cannot use the dataset until the second step, {@link
+   * #makeAvailableToApplications}.
    *
-   * @param epoch the Raft log index at which the leadership began; used to name backups of
-   *     conflicting data (preserved copies)
+   * @param epoch the Raft log index at which the leadership began. It becomes part of the name of
+   *     any preserved copy that this call creates.
    * @return the ZFS GUID or btrfs UUID that the writable dataset will have
    */
   String prepareToPromoteReplica(GenerationName newestSnapshot, long epoch) throws IOException;
@@ -123,8 +126,8 @@ public interface DatasetDriver {
    * there. Call this after {@link #prepareToPromoteReplica}, or to undo {@link
    * #makeUnavailableToApplications}.
    *
-   * @param epoch the Raft log index at which the leadership began; used to name backups of
-   *     conflicting data (preserved copies)
+   * @param epoch the Raft log index at which the leadership began. It becomes part of the name of
+   *     any preserved copy that this call creates.
    */
   void makeAvailableToApplications(long epoch) throws IOException;
 
@@ -138,19 +141,19 @@ public interface DatasetDriver {
    * Updates the local replica by pulling the named snapshot from another member.
    *
    * @param offer supplies the snapshot's data
-   * @param epoch the Raft log index at which the leadership began; used to name backups of
-   *     conflicting data (preserved copies)
+   * @param epoch the Raft log index at which the leadership began. It becomes part of the name of
+   *     any preserved copy that this call creates.
    */
   void pullSnapshot(GenerationName name, SnapshotOffer offer, long epoch) throws IOException;
 
   /**
    * Removes obsolete snapshots from replication without losing data.
    *
-   * <p>A snapshot is destroyed only if a later snapshot supersedes it, or if {@link #takeSnapshot}
-   * has just found that it contains no changes.
+   * <p>An obsolete snapshot is destroyed only if a later snapshot supersedes it, or if {@link
+   * #takeSnapshot} has just found that it contains no changes. Otherwise it becomes a preserved
+   * copy, which stays until an operator drops it.
    *
-   * <p>Any other snapshot is kept until an operator drops it (a "preserved copy"). A snapshot on
-   * which such a copy depends is never destroyed.
+   * <p>A snapshot on which a preserved copy depends is never destroyed.
    *
    * @param incrementalBases the snapshots that other members need for incremental transfers; they
    *     are kept as bookmarks if the file system supports bookmarks
@@ -175,14 +178,16 @@ public interface DatasetDriver {
   List<String> dropPreservedCopy(String copyName, boolean dryRun) throws IOException;
 
   /**
-   * The state of a dataset's disk. A preserved copy is conflicting data that ssyncd keeps for the
-   * operator instead of overwriting it.
+   * The free space and the problems of a dataset's disk.
    *
-   * @param preservedCopies the names of the preserved copies in {@link Dataset#replicaLocation}
+   * @param preservedCopies the names of the preserved copies in {@link Dataset#replicaLocation}. A
+   *     preserved copy is conflicting data that ssyncd keeps for the operator instead of
+   *     overwriting it.
    * @param unreplicatedPaths the subvolumes and mount points below the writable dataset, which
-   *     snapshots do not include; omits those in {@link Dataset#unreplicatedPaths}
-   * @param supportsBookmarks whether the file system has ZFS bookmarks, which let an incremental
-   *     transfer start at a destroyed snapshot
+   *     snapshots do not include. Paths that are configured in {@link Dataset#unreplicatedPaths}
+   *     are not listed.
+   * @param supportsBookmarks whether the file system has ZFS bookmarks. A bookmark can be the base
+   *     of an incremental transfer after its snapshot has been destroyed.
    * @param strayPaths the paths whose files {@link #makeAvailableToApplications} would move into a
    *     preserved copy
    * @param promotionBlockers the reasons why {@link #makeAvailableToApplications} would fail

@@ -5,16 +5,16 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The status of a dataset. The last four components are local to this host; the others describe the
- * cluster.
+ * The status of a dataset. The components from {@code preservedCopies} onwards describe this host.
+ * The others describe the cluster.
  *
  * @param liveMember the member on which the dataset is writable according to the Raft log; null
  *     before {@link Datasets#startReplication}
- * @param serving whether that member is reachable and confirms that the dataset is writable
+ * @param serving whether {@code liveMember} is reachable and confirms that the dataset is writable
  * @param failingMembers the reachable members whose last operation failed; their recorded state may
  *     be outdated
- * @param origin a description of how the dataset became writable on that member, such as by a
- *     failover; may be empty
+ * @param origin a description of how the dataset became writable on {@code liveMember}, such as by
+ *     a failover; may be empty
  * @param generations the retained snapshots, oldest first
  * @param replicas the replicas of all other balancers, by member name
  * @param preservedCopies the names of the copies of conflicting data that this host keeps for the
@@ -61,7 +61,7 @@ public record DatasetStatus(
     BEHIND,
     /**
      * The replica has a snapshot that is not in the history of the leader's dataset. ssyncd will
-     * move the diverged data to a backup (a preserved copy).
+     * roll the replica back, and keep the diverged data for the operator as a preserved copy.
      */
     DIVERGED,
     /** The member has no complete snapshot of the dataset. */

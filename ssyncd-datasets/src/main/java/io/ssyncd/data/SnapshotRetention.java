@@ -6,9 +6,12 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A retention policy that keeps one snapshot, the newest, for each of the last N seconds, minutes,
- * hours and days (UTC). Periods without a snapshot are skipped when counting. An idle month or a
- * clock jump therefore does not delete the history.
+ * A retention policy for snapshots. Each component gives the number of seconds, minutes, hours or
+ * days (UTC) for which the newest snapshot of that period is kept. For example, {@code hours = 24}
+ * keeps one snapshot from each of the last 24 hours that have a snapshot.
+ *
+ * <p>Periods without a snapshot do not count, so an idle month or a clock jump does not delete the
+ * history.
  */
 public record SnapshotRetention(int seconds, int minutes, int hours, int days) {
   /** The maximum number of replicated snapshots that are retained for one dataset. */

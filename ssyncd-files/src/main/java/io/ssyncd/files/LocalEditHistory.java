@@ -58,9 +58,9 @@ public final class LocalEditHistory {
   }
 
   /**
-   * Trims a path's edit history: finds the entry that matches the installed (base) version, and
-   * removes that entry and all older ones. A later version that restores one of the removed
-   * contents then counts as a new change.
+   * Removes the installed version's content, and all older contents, from a path's edit history. If
+   * a later version restores one of those contents, it then counts as a new change and not as an
+   * earlier state of the local edit.
    */
   private static void trimHistoryThroughInstalledContent(
       Map<String, TreeEntry> installedEntries, String path, List<TreeEntry> observedEntries) {

@@ -46,10 +46,10 @@ public interface LocalTree extends AutoCloseable {
   long fileEventQueueOverflowCount();
 
   /**
-   * Returns whether the files in the last scan have been unchanged for the configured {@code
-   * settle} time, and so may be published. Ignores the paths that cannot be published at present
-   * ({@link #pathsWithheldFromPublishing}). A periodic scan can be due while this method still
-   * returns false.
+   * Returns whether the files in the last scan may be published, because they have not changed for
+   * the configured {@code settle} time. Changes to the paths in {@link
+   * #pathsWithheldFromPublishing} do not count. A due scan does not imply that this method returns
+   * true, because scans also run periodically.
    */
   boolean isUnchangedForSettleTime();
 
@@ -89,7 +89,8 @@ public interface LocalTree extends AutoCloseable {
 
   /**
    * Prepares the live directory for publishing, like {@link #prepareForPublishing(Manifest,
-   * boolean)} without {@code force}. Reuses the last scan if no file change was reported since.
+   * boolean)} with {@code allowMassDeletion} set to false. Reuses the last scan if no file change
+   * has been reported since that scan.
    */
   default Manifest prepareLastScanForPublishing(Manifest previousVersion)
       throws IOException, FileSetRefusedException {
@@ -131,14 +132,15 @@ public interface LocalTree extends AutoCloseable {
 
   /**
    * Installs a staged version in the directory that the service uses. Local edits that would be
-   * overwritten are first saved as backups (conflict copies), which {@link
-   * #listOverwrittenLocalEdits} lists.
+   * overwritten are first saved as conflict copies, see {@link #listOverwrittenLocalEdits}.
    *
-   * @param cause the reason for the installation, which decides whether non-conflicting local edits
-   *     are kept. They are never kept on the first installation, or if the directory has lost most
-   *     of its files
-   * @param backUpReplacedVersion true to also back up the files of the replaced version; needed if
-   *     this member published that version and its rollout never completed
+   * <p>Local edits that do not conflict with the version are kept if {@code cause} allows it. They
+   * are never kept on the first installation, or if the directory has lost most of its files.
+   *
+   * @param cause the reason for the installation
+   * @param backUpReplacedVersion whether to also save the replaced version's files as conflict
+   *     copies. This is needed if this member published that version and its rollout never
+   *     completed
    * @return whether a conflict copy was saved
    */
   boolean installVersion(
@@ -167,8 +169,9 @@ public interface LocalTree extends AutoCloseable {
   }
 
   /**
-   * Tries to complete an interrupted installation of a version. If that fails, the directory still
-   * counts as having no installed version, so {@link #liveVersion} returns 0.
+   * Tries to complete an interrupted installation of a version. If the attempt fails, {@link
+   * #liveVersion} keeps returning 0 (no version), whereas this method returns the version that was
+   * installed before the interruption.
    *
    * @return the number of the last version that was completely installed, or 0 for none
    */
@@ -184,12 +187,11 @@ public interface LocalTree extends AutoCloseable {
   List<OverwrittenLocalEdit> listOverwrittenLocalEdits() throws IOException;
 
   /**
-   * Deletes the conflict copies (backups of overwritten local edits) that {@code version} has made
-   * redundant, because it has the same content at the same path. That version must have been rolled
-   * out successfully.
+   * Deletes each conflict copy (backup of an overwritten local edit) whose content {@code version}
+   * has at the same path. That version must have been rolled out successfully.
    *
    * <p>A copy is kept if the user made the edit while a version newer than {@code version} was
-   * installed. The user may then have restored the older content deliberately.
+   * installed. Such an edit may be a deliberate return to the older content.
    *
    * @return false if a copy is still open for writing; the caller must then retry
    */

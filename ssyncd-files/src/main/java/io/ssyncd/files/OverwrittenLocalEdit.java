@@ -55,8 +55,8 @@ public record OverwrittenLocalEdit(
     }
 
     /**
-     * Returns whether a version that is installed for this reason is merged with the local edits
-     * that do not conflict with it. If false, the installation replaces those edits too.
+     * Returns whether an installation with this cause keeps the local edits that do not conflict
+     * with the new version. If false, the installation replaces all local edits.
      */
     public boolean mergesNonConflictingLocalEdits() {
       return this == CONFLICT || this == ROLLED_BACK;

@@ -87,17 +87,16 @@ public final class ThreeWayMerge {
       return content;
     }
     if (base == null || base.type() != content.type()) {
-      // This path is new both locally and in the incoming version. If the contents are equal, take
-      // the incoming mode, but grant group and others only the permissions that the local file also
-      // grants. Otherwise keep the mode of the entry whose content was chosen.
+      // Both sides created this path. If their contents are equal, use the incoming mode, minus any
+      // group and other permissions that the local file lacks. If their contents differ, the side
+      // that supplies the content also supplies the mode.
       return hasSameContent(local, incoming)
           ? withOwnerAndModeOf(content, incoming, GROUP_AND_OTHERS & ~local.mode())
           : content;
     }
-    // Take owner, group and mode together from either the local or the incoming entry, because
-    // mixing them could grant access that neither allowed. Use the local entry if the incoming
-    // version left these attributes unchanged. If both sides changed them, use the entry whose
-    // content is kept.
+    // Take owner, group and mode all from one side, because a mix could grant access that neither
+    // side allowed. Use the local attributes if the incoming version left them unchanged. If both
+    // sides changed them, use the side whose content is kept.
     boolean accessChangedLocally = keepsLocal && !hasSameOwnerAndMode(local, base);
     TreeEntry access =
         accessChangedLocally || hasSameOwnerAndMode(incoming, base) ? local : incoming;

@@ -26,9 +26,14 @@ public sealed interface Entry {
   record Open(String ingester, UUID request) implements Entry {}
 
   /**
-   * A log entry with changes to records (such as sticky sessions) that the leader read from its
-   * local proxy or kernel. A batch is applied only if it comes from the leader that committed the
-   * latest {@link Open} entry, belongs to that entry's epoch, and has the next sequence number.
+   * A log entry with changes to records, such as sticky sessions, that the leader read from its
+   * local proxy or kernel. A batch is applied only if all of these conditions hold:
+   *
+   * <ul>
+   *   <li>It comes from the leader that committed the latest {@link Open} entry.
+   *   <li>It belongs to the epoch (leadership period) that this {@link Open} entry started.
+   *   <li>It has the next sequence number of that epoch.
+   * </ul>
    *
    * @param ingester the name of the proposing leader
    * @param epoch the log index of that leader's {@link Open} entry

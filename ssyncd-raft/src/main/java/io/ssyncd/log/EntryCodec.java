@@ -60,8 +60,9 @@ public final class EntryCodec {
   public static final int VERSION = 1;
 
   /**
-   * The format version of log entries whose header lists the optional features ("forms") that a
-   * member needs to apply them. It is the newest version that this ssyncd release can decode.
+   * The format version of log entries whose header lists forms. A form is a format extension that a
+   * member must support to apply the entry. This is the newest format version that this release can
+   * decode.
    */
   public static final int VERSION_WITH_FORMS = 2;
 
@@ -133,8 +134,8 @@ public final class EntryCodec {
   private EntryCodec() {}
 
   /**
-   * Returns the codes of the optional features ("forms") that a member needs to apply an encoded
-   * log entry. They are read from the entry's header. The set is empty for format version 1.
+   * Returns the codes of the forms listed in an encoded log entry's header. A form is a format
+   * extension that a member must support to apply the entry. The set is empty for format version 1.
    */
   public static Set<Integer> forms(byte[] entry) {
     if (entry.length < 2 || entry[0] != VERSION_WITH_FORMS) {

@@ -160,9 +160,11 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Receives the leader's encoded list of the backends that an operator has enabled or disabled
-   * (see {@link #maintenance}). The endpoint applies these settings to the local proxy the next
-   * time that it writes replicated records to the proxy. Never blocks.
+   * Tells this endpoint which backends an operator has enabled or disabled on the leader. The
+   * endpoint enables and disables the same backends in the local proxy when it next writes
+   * replicated records. Never blocks.
+   *
+   * @param leaderState the result of {@link #maintenance} on the leader
    */
   default void learnMaintenance(Bytes leaderState) {}
 

@@ -86,11 +86,11 @@ public interface EndpointFactory {
   }
 
   /**
-   * Returns display fields for the group under which a record is counted in command output, such as
-   * a session's Pound service. The counts are sorted by these fields.
+   * Returns the display fields of the group to which a record belongs, such as a session's Pound
+   * service. Commands count records per group, and sort the counts by these fields.
    *
-   * <p>This method uses only the replicated key. It is called if {@link HostRecords#part} cannot
-   * find the group in this host's configuration.
+   * <p>This is the fallback for when {@link HostRecords#part} cannot find the group in this host's
+   * configuration. It uses only the replicated key.
    */
   default Fields partOf(SessionKey key) {
     return Fields.NONE;

@@ -138,8 +138,9 @@ public final class HostClock {
    * median of all members' clocks. The result is rounded to whole seconds, and is zero while the
    * clocks agree within {@link #LEAST_JUMP}.
    *
-   * <p>If no other member's clock is known, the result is normally zero. After this host's clock
-   * was stepped back, it is the negative size of that step, see {@link #behindMillis}.
+   * <p>If no other member's clock is known, the result is zero unless this host's clock was stepped
+   * back. The clock then counts as behind by the size of that step, so the result is negative; see
+   * {@link #behindMillis}.
    */
   public synchronized long aheadOfClusterTimeMillis() {
     long unused = millis();
@@ -190,9 +191,9 @@ public final class HostClock {
     List<Long> clocks = new ArrayList<>(peerClockOffsetsMs);
     clocks.add(wallMinusMonotonicMs);
     if (clocks.size() % 2 == 0) {
-      // An even number of clocks, as in a two-member cluster, has no middle value. As a
-      // tie-breaker, add the time that this host's wall clock would show if it had never been
-      // stepped.
+      // An even number of clocks, as in a two-member cluster, has no middle value. Add one more
+      // clock to the list as a tie-breaker: this host's wall clock as it would read if it had never
+      // been stepped.
       clocks.add(wallMinusMonotonicMs - netStepsMs);
     }
     Collections.sort(clocks);

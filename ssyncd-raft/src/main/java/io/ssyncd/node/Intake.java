@@ -20,10 +20,10 @@ public interface Intake {
   TableView table();
 
   /**
-   * Returns whether all members support the newer session format. That format identifies a Pound
-   * service or backend by a label, which is an identifier that does not depend on its position in
-   * the configuration file. The caller must not queue sessions in that format while the result is
-   * false. Once true, the result stays true while this member is the leader.
+   * Returns whether all members support sessions with labels. A label identifies a Pound service or
+   * backend regardless of its position in the configuration file. The caller must not queue
+   * sessions with labels while the result is false. Once true, the result stays true while this
+   * member is the leader.
    */
   default boolean readsLabels() {
     return false;

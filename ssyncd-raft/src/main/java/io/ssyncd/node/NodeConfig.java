@@ -192,10 +192,10 @@ public record NodeConfig(
    * @param vip the VIPs. The leader replicates local changes only while this host holds one of
    *     them, or always if the list is empty.
    * @param trackFile the file that keepalived watches through track_file
-   * @param deadline the time after which a leader with unfinished writes counts as degraded instead
-   *     of not ready
-   * @param gate whether a node that is not ready refuses the VIP, or only keeps its low VRRP
-   *     priority
+   * @param deadline how long a new leader has to write the records. A leader with unfinished writes
+   *     counts as not ready before the deadline, and as degraded after it.
+   * @param gate whether a member that is not ready refuses the VIP, or can still receive the VIP at
+   *     its low VRRP priority
    * @param following the settings that keep Raft leadership and the VIP on the same host
    */
   public record Promotion(
@@ -276,8 +276,8 @@ public record NodeConfig(
   }
 
   /**
-   * Specifies whether a node that is not ready to serve refuses the VIP or only keeps its low VRRP
-   * priority, as reported through keepalived's track file.
+   * Specifies what a member that is not ready to serve tells keepalived through the track file. The
+   * member either refuses the VIP, or stays at its low VRRP priority and can still receive the VIP.
    */
   public enum Gate {
     /**

@@ -21,9 +21,9 @@ public enum Reason {
   /** The session's backend does not exist in this host's configuration of the Pound service. */
   UNKNOWN_BACKEND,
   /**
-   * The session's backend has a different address on this host. A session stores both the backend's
-   * address and its position in the Pound service's list of backends, and the local backend at that
-   * position does not have that address.
+   * The session's backend has a different address on this host. A session stores its backend's
+   * address and that backend's position in the Pound service. On this host, the backend at that
+   * position has another address.
    */
   ADDRESS_CHANGED,
   /**

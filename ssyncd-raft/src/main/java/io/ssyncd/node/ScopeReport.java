@@ -14,16 +14,18 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /**
- * The result of writing the records of one farm, table or map to Pound or the kernel. All counts
- * are numbers of records.
+ * The result of writing the records of one farm, table or map to Pound or the kernel.
  *
  * @param scope the farm, table or map
- * @param applied written and verified by reading back
- * @param unchanged already present
- * @param removed deleted locally because the replicated state does not contain them
- * @param mismatched written, but missing or different when read back
- * @param extra present locally, absent from the replicated state, and left in place
- * @param reasons the number of records not written, per reason
+ * @param applied the number of records that were written, and verified by reading them back
+ * @param unchanged the number of records that were already present
+ * @param removed the number of local records that were deleted because the replicated state does
+ *     not contain them
+ * @param mismatched the number of records that were written, but were missing or different when
+ *     read back
+ * @param extra the number of local records that were left in place although the replicated state
+ *     does not contain them
+ * @param reasons the number of records that were not written, per reason
  * @param examples at most {@value #MAX_EXAMPLES} distinct refused or mismatched records per reason,
  *     without session keys
  * @param planned in a dry run, at most {@value #MAX_EXAMPLES} examples per planned action, without

@@ -17,9 +17,10 @@ public interface SessionSource {
   Feed feed();
 
   /**
-   * Starts reporting changes. The source first reports local records that are new or newer than
-   * those in {@link Intake#table()}, and then every change. Replicated records that are missing
-   * locally are not deleted.
+   * Starts reporting local record changes to {@code intake}. The source first reports each local
+   * record that {@link Intake#table()} lacks or holds in an older version. It then reports every
+   * later change. A replicated record that is missing locally at the start is not reported as
+   * deleted.
    */
   void start(Intake intake);
 

@@ -433,10 +433,11 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Checks whether a planned {@link #transfer} should start now. It should wait for a target that
-   * is catching up, and should not go to one that is less ready than the leader. Never blocks.
+   * Checks whether a planned {@link #transfer} should start now. A transfer should wait while the
+   * successor is catching up, and should be refused if the successor is less ready than the leader.
+   * Never blocks.
    *
-   * @param member the target; null for the best other member
+   * @param member the successor; null selects the best other member
    */
   public TransferCheck checkLeadershipTransfer(@Nullable String member) {
     return requireStartedComponents().transferChecks.check(member);
@@ -503,8 +504,9 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns whether this member has caught up with the Raft log since startup. Only after that
-   * point does an operator's {@code clear} command also empty this host's kernel tables. For tests.
+   * Returns whether an operator's {@code clear} command would also empty this host's kernel tables.
+   * That requires one successful read barrier after startup, which separates new commands from
+   * those replayed from the Raft log. For tests.
    */
   boolean canApplyClearCommandsToKernel() {
     return requireStartedComponents().clears.canDistinguishNewFromReplayedClears();

@@ -60,9 +60,9 @@ final class AppliedRequests {
       hashSum -= hash(oldest.getKey(), oldest.getValue());
       requests.remove(oldest.getKey());
       if (ClearOrPurgeWatermark.decodeFromRequestId(oldest.getKey()).isPresent()) {
-        // The evicted request was an operator's clear or purge command, whose time is encoded in
-        // its ID. Rebuild the times of such commands from the remaining IDs. A member that loads a
-        // snapshot sees only those IDs, and all members must have the same times.
+        // The evicted ID recorded when an operator ran a clear or purge command. Forget that time
+        // too, by rebuilding the watermarks from the remaining IDs. All members must have the same
+        // watermarks, and a member that loads a snapshot sees only the remaining IDs.
         watermarks.clear();
         requests
             .keySet()

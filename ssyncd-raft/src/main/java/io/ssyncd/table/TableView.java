@@ -113,8 +113,9 @@ public interface TableView {
   long epoch();
 
   /**
-   * Returns the only member whose batches of record changes the cluster currently accepts, or null
-   * if there is none. That member is the leader that started the current {@link #epoch}.
+   * Returns the only member from which the cluster currently accepts record changes, or null if
+   * there is none. That member is the leader whose first log entry (OPEN) started the current
+   * {@link #epoch}.
    */
   @Nullable String ingester();
 

@@ -171,8 +171,8 @@ public final class DaemonCluster implements AutoCloseable {
    * Restarts the Pound of a member whose daemon was killed, but only if all of the farm's running
    * Pounds have stopped sending session events.
    *
-   * <p>A Pound can stop sending events when its daemon is killed, and resumes only after a restart.
-   * If that has happened on every member, the test could not replicate any new session.
+   * <p>Killing a daemon can make its Pound stop sending events until that Pound is restarted. The
+   * test needs at least one Pound that sends events, or no new session could be replicated.
    */
   public void restartPoundIfNoPoundSendsSessionEvents(DaemonMember killedMember) {
     killedMember
@@ -294,8 +294,9 @@ public final class DaemonCluster implements AutoCloseable {
         () -> {
           long from = System.nanoTime();
           Optional<T> found = probe.get();
-          // The pause before the next poll grows by the duration of this poll. Cap that duration,
-          // so that the pause after one slow poll cannot use up the timeout.
+          // Record how long this poll took, because that time is added to the pause before the next
+          // poll. Cap the value, so that one slow poll cannot cause a pause that uses up the
+          // timeout.
           tookNanos.set(Math.min(System.nanoTime() - from, TIMEOUT.toNanos() / 30));
           return found;
         };

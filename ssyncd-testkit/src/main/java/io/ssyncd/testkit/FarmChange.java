@@ -52,9 +52,10 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
   private static final int FIRST_BACKEND_HOST = 11;
 
   /**
-   * The last IP address octet of the first backend in a global service, which is a Pound service
-   * defined outside any listener. Pound reports a global service's sessions as if they belonged to
-   * the first ordinary service, so the two services need different backend addresses.
+   * The last IP address octet of the first backend of a global service, which pound.cfg declares
+   * outside any listener. Pound reports a global service's sessions as if they belonged to the
+   * first ordinary service. Only different backend addresses let ssyncd tell the two services
+   * apart.
    */
   private static final int GLOBAL_SERVICE_FIRST_HOST = 21;
 

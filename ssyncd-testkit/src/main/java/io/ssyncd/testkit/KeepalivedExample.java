@@ -20,9 +20,9 @@ public final class KeepalivedExample {
   public static final int EXAMPLE_PRIORITY = 103;
 
   /**
-   * Whether keepalived may use real-time scheduling, which requires {@code CAP_SYS_RESOURCE}.
-   * Without that capability, keepalived's real-time CPU limit is zero after a reload, and the
-   * kernel kills keepalived.
+   * Whether this process has {@code CAP_SYS_RESOURCE}, which keepalived needs for real-time
+   * scheduling. Without that capability, a reload leaves keepalived with a real-time CPU limit of
+   * zero. The kernel then kills keepalived for exceeding the limit.
    */
   private static final boolean REAL_TIME = hasCapSysResource();
 
@@ -71,9 +71,9 @@ public final class KeepalivedExample {
   }
 
   /**
-   * Creates a symlink to the Java home, which gives a process its own executable path. keepalived
-   * needs that path to tell the daemons on the test machine apart, because they all have the same
-   * process name.
+   * Creates a symlink to the Java home. A daemon that is started through its own link has a unique
+   * executable path. keepalived uses that path to tell the daemons on the test machine apart,
+   * because they all have the same process name.
    */
   private static Path createJavaHomeLink(Path link) throws IOException {
     return Files.createSymbolicLink(link, Path.of(System.getProperty("java.home")));

@@ -13,10 +13,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs a real keepalived, with VRRP only, for one balancer. The process starts in this JVM's
- * network namespace and then switches to the balancer's namespace. keepalived's {@code
- * track_process} would not work if the process started in the balancer's namespace. Not
- * thread-safe.
+ * Runs a real keepalived, with VRRP only, for one balancer. Not thread-safe.
+ *
+ * <p>keepalived starts in this JVM's network namespace and then switches to the balancer's
+ * namespace itself. If it started in the balancer's namespace, its {@code track_process} feature
+ * would not work.
  */
 public final class KeepalivedProcess implements AutoCloseable {
   private static final int EXIT_TIMEOUT_SECONDS = 20;

@@ -58,8 +58,8 @@ public final class SteadyClientTraffic {
   /** Stops the traffic at the member's Pound, if any. No further request refreshes its sessions. */
   public void stopTrafficTo(DaemonMember member) {
     if (membersWithTraffic.remove(member.name()) && member.pound(farm).isAlive()) {
-      // Stop the traffic by replacing it: the Pound simulator's "rate" command cancels the previous
-      // one. With a duration of zero, the new command makes only one request.
+      // Stop the traffic by sending the Pound simulator a new "rate" command, which cancels the
+      // running one. The new command has a duration of zero, so it makes only one last request.
       setSimulatedRequestRate(member, 10_000, 0, "last-of-" + currentSessionKeyPrefix(member));
       member.pound(farm).runSimulatorCommand("wait");
     }

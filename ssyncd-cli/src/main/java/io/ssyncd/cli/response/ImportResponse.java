@@ -106,9 +106,9 @@ public final class ImportResponse extends JsonView {
     }
 
     /**
-     * Returns how many record deletions from the legacy C++ master are still waiting to be applied
-     * to the cluster. The import delays deletions, because they may be a symptom of that master's
-     * failure.
+     * Returns how many deletions the import has received from the legacy master but has not yet
+     * applied to the cluster. The import delays deletions, because a failing legacy master may
+     * delete records that are still needed.
      */
     public long delayedDeletionCount() {
       return field("held").asLong();

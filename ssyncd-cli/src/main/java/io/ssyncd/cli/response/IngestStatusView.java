@@ -37,9 +37,9 @@ public final class IngestStatusView extends ScopeView {
   }
 
   /**
-   * Returns how many records this member found in its Pound or kernel when it became the leader,
-   * but did not replicate. A setting such as {@code http.adopt} decides whether a new leader
-   * replicates such existing records.
+   * Returns how many records were already in the local Pound or kernel when this member became the
+   * leader, and were not replicated. A setting such as {@code http.adopt} decides whether a new
+   * leader replicates such records.
    */
   public long recordCountNotAdoptedAtPromotion() {
     return field("notAdopted").asLong();

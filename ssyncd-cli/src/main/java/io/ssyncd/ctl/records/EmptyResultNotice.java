@@ -7,13 +7,13 @@ import io.ssyncd.ctl.client.CliContext;
 import java.util.Optional;
 
 /**
- * Wraps a printer, and prints a notice on standard error when a listing has no items.
+ * Wraps a printer, and prints a notice on standard error when a listing is empty.
  *
- * <p>On a terminal, the notice always appears.
+ * <p>On a terminal, every empty listing gets the notice.
  *
- * <p>In a script, the notice appears only if the command names an nftables map, because an empty
- * listing may mean that the map name is wrong. It never appears for Pound farms and xt_recent
- * tables, because scripts written for the legacy C++ ssyncdctl also parse standard error.
+ * <p>In a script, only the listing of a named nftables map gets the notice, because the map's name
+ * may be wrong. Pound farms and xt_recent tables get none, because scripts written for the legacy
+ * tool also parse standard error.
  */
 final class EmptyResultNotice implements ItemPrinter {
   private final CliContext context;

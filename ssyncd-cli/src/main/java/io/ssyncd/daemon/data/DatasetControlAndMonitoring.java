@@ -14,8 +14,8 @@ import java.util.Map;
 /** Provides the daemon's control commands, metrics, status and warnings for datasets. */
 final class DatasetControlAndMonitoring implements OptionalService {
   /**
-   * The extra time that datasets may add to a leadership transfer: one minute for the next leader's
-   * replica to catch up, and one minute for the dataset to become writable on that member.
+   * The extra time that datasets may add to a leadership transfer. The successor gets one minute to
+   * update its replica, and one more minute to make the dataset writable.
    */
   private static final Duration HANDOVER_DELAY = Duration.ofMinutes(2);
 

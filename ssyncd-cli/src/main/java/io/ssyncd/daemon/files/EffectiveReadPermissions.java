@@ -21,9 +21,9 @@ final class EffectiveReadPermissions {
   static final int OTHERS = 04;
 
   /**
-   * For each directory, who besides the owner can enter it and all its ancestors: {@link #GROUP},
-   * {@link #OTHERS}, both or neither. The values are read bits, so ANDing one with a file's mode
-   * tells who can read that file.
+   * Maps each directory to the users, besides the owner, who can enter it and all its ancestors. A
+   * value is a mask of the read bits {@link #GROUP} and {@link #OTHERS}. ANDing the mask with the
+   * mode of a file in that directory shows who can read the file.
    */
   private final Map<String, Integer> readBitsByDirectory = new HashMap<>();
 

@@ -72,8 +72,8 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
     FileContentDiff lines =
         new FileContentDiff(sets, set.set(), before, live, reveal ? 0 : readers);
     List<TreeDiff.Change> changes = TreeDiff.findChanges(before, live);
-    // Separately list the local files that cannot be replicated at present, such as files that are
-    // still being written. The comparison above misses their changes, because it uses their last
+    // List the local files that cannot be published at present, such as files that are still being
+    // written. The comparison above misses changes to these files, because it uses their last
     // replicated state instead of their state on disk.
     List<UnpublishablePath> withheld = sets.withheldPaths().getOrDefault(name, List.of());
     boolean equal = changes.isEmpty() && withheld.isEmpty();

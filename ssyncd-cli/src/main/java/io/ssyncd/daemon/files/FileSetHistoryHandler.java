@@ -73,9 +73,8 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
         .filter(
             version -> {
               Optional<TreeEntry> now = entries.getOrDefault(version.number(), Optional.empty());
-              // Compare the file with its state in the preceding version. For the oldest retained
-              // version, the preceding version is no longer stored. In that case, assume that the
-              // file did not exist before.
+              // Compare the file with the same file in the preceding version. If the preceding
+              // version is no longer retained, treat the file as new.
               Optional<TreeEntry> before = entries.getOrDefault(version.base(), Optional.empty());
               return TreeDiff.entriesDiffer(before.orElse(null), now.orElse(null));
             })

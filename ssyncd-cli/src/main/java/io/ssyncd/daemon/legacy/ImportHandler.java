@@ -135,8 +135,9 @@ public final class ImportHandler implements ControlHandler {
   }
 
   /**
-   * Runs the import, then releases the semaphore that allows only one import at a time. The release
-   * precedes the response, so that the client can start another import immediately.
+   * Runs the import, then releases the permit that prevents concurrent imports. The permit is
+   * released before the client gets its response, so that the client can start another import
+   * immediately.
    */
   private ImportReport runImportAndReleasePermit(ImportRun run, ControlResponse reply)
       throws IOException, InterruptedException, ImportOverException, MasterAbsentException {

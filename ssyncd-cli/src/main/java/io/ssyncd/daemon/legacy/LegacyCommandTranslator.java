@@ -23,9 +23,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class LegacyCommandTranslator {
   /**
-   * The limit on the combined size of the buffered responses to the legacy C++ ssyncdctl. A
-   * response that would exceed the limit is truncated. The limit is small enough for the legacy
-   * tool to read any response.
+   * The maximum total size of all responses that are buffered for the legacy tool. A response that
+   * would exceed this limit is truncated. The legacy tool can read a single response of this size.
    */
   static final int MAX_BYTES = 64 * 1024 * 1024;
 

@@ -13,10 +13,12 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
 
 /**
- * A listening socket in a world-writable directory, because the legacy C++ ssyncdctl expects its
- * socket in {@code /tmp}. The socket is created with mode 0600 in a private directory and then
- * hard-linked to its path. Linking fails if anything exists at the path, even a symbolic link.
- * Other users can therefore never connect, and their files are never followed or replaced.
+ * The listening socket for the legacy tool, which expects it in the world-writable directory {@code
+ * /tmp}.
+ *
+ * <p>The socket is created with mode 0600 in a private directory, so other users can never connect.
+ * It is then hard-linked to its final path. Linking fails if anything exists at that path, so
+ * ssyncd never replaces another user's file or follows a symbolic link.
  *
  * @param channel the listening channel
  * @param path the socket's path

@@ -84,8 +84,9 @@ final class TimeSeriesHistory {
   }
 
   /**
-   * Creates a time series whose newest sample is {@code value}. Earlier intervals are filled with 0
-   * if sampling was already running at that time, and are otherwise marked as unknown.
+   * Creates a time series whose newest sample is {@code value}. Intervals before sampling began are
+   * marked as unknown. The other past intervals are set to 0, because the series did not exist
+   * then.
    */
   private int[] newSeries(long value) {
     int[] values = new int[STEPS];

@@ -25,9 +25,9 @@ public final class PairStartup {
   private static final Duration PREVIOUS_DAEMON_TIMEOUT = Duration.ofSeconds(10);
 
   /**
-   * How long a starting daemon waits for another daemon to unlock the data directory before it
-   * pings that daemon. A response shows that the other daemon is not shutting down, so the startup
-   * fails.
+   * How long a starting daemon waits for the previous daemon to unlock the data directory before
+   * pinging it. If the previous daemon responds, it is not shutting down, so the new daemon fails
+   * to start.
    */
   private static final Duration PING_PREVIOUS_DAEMON_AFTER = Duration.ofSeconds(2);
 

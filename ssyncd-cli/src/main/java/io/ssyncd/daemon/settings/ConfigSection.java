@@ -390,8 +390,8 @@ final class ConfigSection implements KindSettings {
     try {
       return unresolved == null ? null : unresolved.get(key);
     } catch (ConfigException.NotResolved e) {
-      // This whole section is a HOCON substitution such as ${other}, so it has no keys of its own.
-      // Return null; the caller then reports errors with the line numbers of the referenced
+      // The whole section is a HOCON substitution such as ${other}, so the file has no line for
+      // this key here. Returning null makes the caller report the key's line in the referenced
       // section.
       return null;
     }

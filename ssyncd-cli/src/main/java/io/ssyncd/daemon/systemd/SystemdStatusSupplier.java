@@ -8,9 +8,9 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * Supplies the member's status for systemd. The daemon is ready once it has contact with a leader.
- * It also becomes ready after a timeout without a leader, because dependent units such as
- * keepalived may be needed to serve clients.
+ * Supplies the member's status for systemd. The daemon reports readiness once it has contact with a
+ * leader. If it finds no leader, it reports readiness after a timeout. systemd would otherwise
+ * delay dependent units such as keepalived, which may be needed to serve clients.
  */
 public final class SystemdStatusSupplier implements Supplier<SystemdNotifier.DaemonStatusReport> {
   /** Time after startup at which the daemon reports readiness even if it has found no leader. */

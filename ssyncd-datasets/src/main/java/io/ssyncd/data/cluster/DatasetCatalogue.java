@@ -41,10 +41,11 @@ record DatasetCatalogue(
    * The state of one member's replica, as recorded in the Raft log.
    *
    * @param newestComplete the newest snapshot that the member has received in full
-   * @param diverged whether that snapshot is missing from the history of the leader's dataset, as
-   *     can happen after a failover
-   * @param offeredOrRollbackTarget if the replica has diverged, the snapshot to which it must roll
-   *     back; otherwise the last snapshot that the member was offered, and may have pulled by now
+   * @param diverged whether {@code newestComplete} is missing from the history of the leader's
+   *     dataset, as can happen after a failover
+   * @param offeredOrRollbackTarget the last snapshot that the leader offered for transfer, which
+   *     the member may have pulled by now. For a diverged replica, this is instead the snapshot to
+   *     which the replica must roll back.
    * @param lastContactMs when the member was last reachable
    */
   record ReplicaState(
@@ -113,9 +114,9 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns whether the snapshot was taken but never committed to the Raft log. That is the case if
-   * it comes from the leader that wrote this dataset metadata, and is newer than every snapshot
-   * listed here.
+   * Returns whether the snapshot was taken but has not been committed to the Raft log. Such a
+   * snapshot has the same epoch as this catalogue, and is newer than every snapshot in the
+   * catalogue.
    */
   boolean isSnapshotNotYetInRaftLog(GenerationName name) {
     return name.epoch() == epoch && name.number() > newestGeneration().name().number();
@@ -140,8 +141,9 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns a copy of this catalogue with one member's replica state updated. The state consists of
-   * the member's newest complete snapshot and the snapshot offered to that member next.
+   * Returns a copy of this catalogue that records two snapshots for one member: the newest one that
+   * the member has received in full, and the one that the leader now offers for transfer. The
+   * member's replica is recorded as not diverged.
    */
   DatasetCatalogue withUpdatedReplicaState(
       String member,
@@ -160,8 +162,8 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns a copy of this dataset metadata for the case that the member with the writable dataset
-   * is elected leader again.
+   * Returns a copy of this catalogue in which only the epoch differs. Used when the member that
+   * already has the writable dataset is elected leader again.
    *
    * @param newEpoch the Raft log index at which the new leadership began
    */

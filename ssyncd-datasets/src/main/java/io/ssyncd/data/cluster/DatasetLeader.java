@@ -101,8 +101,9 @@ final class DatasetLeader {
    * newest snapshot.
    *
    * @param restartIfAlreadyStarted whether to start over if the dataset is already replicated
-   * @param scheduleCycle schedules the periodic replication. It is called as soon as the start is
-   *     committed to the Raft log, so that replication continues even if this method fails later.
+   * @param scheduleCycle schedules the periodic replication. This method calls it right after
+   *     committing the start to the Raft log, so that a failure in a later step does not prevent
+   *     replication.
    */
   Generation startReplication(boolean restartIfAlreadyStarted, Runnable scheduleCycle)
       throws IOException {

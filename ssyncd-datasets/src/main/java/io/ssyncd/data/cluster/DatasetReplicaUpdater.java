@@ -50,9 +50,14 @@ final class DatasetReplicaUpdater {
   }
 
   /**
-   * Returns whether the last replication cycle failed to clear the location where applications use
-   * the dataset, or to roll back a diverged replica. A failover to this member needs the same
-   * steps, so it would fail too.
+   * Returns whether the last replication cycle failed in one of two steps:
+   *
+   * <ul>
+   *   <li>moving data away from the location where applications use the dataset;
+   *   <li>rolling back a diverged replica.
+   * </ul>
+   *
+   * <p>A failover to this member needs the same steps, so it would fail too.
    */
   boolean hasFailedToPrepareLocalDisk() {
     return livePathBlocked;
@@ -111,14 +116,15 @@ final class DatasetReplicaUpdater {
     DatasetCatalogue now = cluster.requireCatalogue(local.name);
     if (now.epoch()
         == catalogue
-            // Prune old snapshots only if no new leader has taken over during the transfer, because
-            // a new leader may have discarded the snapshot that was just pulled.
+            // Skip pruning if the leader changed during the transfer. The new leader may have
+            // discarded the snapshot that was just pulled, so the older snapshots may still be
+            // needed.
             .epoch()) {
       local.pruneObsoleteSnapshots(now, heldGeneration);
       if (mode
           == DatasetSyncUrgency
-              // If free space is below data.min-free, this check deletes an old snapshot. Run the
-              // check even if nothing was pulled, because another dataset may need the space.
+              // Delete an old snapshot if free space is below data.min-free. Do so even if nothing
+              // was pulled, because another dataset may need the space.
               .ROUTINE) {
         local.requireFreeSpace(now, cluster::isReachableNonWitness);
       }

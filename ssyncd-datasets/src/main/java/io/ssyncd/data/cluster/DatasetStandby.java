@@ -54,10 +54,11 @@ final class DatasetStandby {
   }
 
   /**
-   * Handles an operator's request to update this member's replica now. Pulls the newest snapshot
+   * Updates this member's replica immediately, at an operator's request. Pulls the newest snapshot
    * that the Raft log lists.
    *
-   * @param scheduleCycle schedules a regular replication cycle, which then runs after the transfer
+   * @param scheduleCycle schedules a regular replication cycle. That cycle runs after this method
+   *     returns, because both use the dataset's thread.
    */
   Generation updateReplicaOnOperatorRequest(Runnable scheduleCycle) throws IOException {
     cluster.awaitCommittedEntriesApplied();

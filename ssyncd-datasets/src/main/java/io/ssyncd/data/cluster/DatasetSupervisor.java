@@ -33,8 +33,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the datasets of a started member: owns their worker threads and the transfer port, and
- * publishes their status to the other members. Thread-safe.
+ * Runs dataset replication on a member that has started. Owns the worker thread of each dataset and
+ * the port for snapshot transfers. Also sends the status of the datasets to the other members.
+ * Thread-safe.
  */
 final class DatasetSupervisor {
   private static final Logger log = LoggerFactory.getLogger(DatasetSupervisor.class);
@@ -187,8 +188,9 @@ final class DatasetSupervisor {
   }
 
   /**
-   * Lets the next leader catch up while the datasets are still writable on this member, so that
-   * little data remains to transfer during the leadership transfer.
+   * Waits for the successor's replicas to catch up before a leadership transfer. The datasets stay
+   * writable on this member during the wait. Little data then remains to be transferred while they
+   * are offline.
    */
   void awaitNextLeaderCatchUp(String successor) throws IOException {
     long began = System.nanoTime();
@@ -196,9 +198,10 @@ final class DatasetSupervisor {
       boolean knownIncomplete =
           view.leaderHasUnreplicatedMountsOrSubvolumes(set, cluster.requireCatalogue(set));
       try {
-        // Cancel the leadership transfer if the snapshot reveals a new mount or subvolume inside
-        // the dataset. Its data is not replicated, so the successor would lack it. The earlier
-        // check of the successor's readiness could not take it into account.
+        // Cancel the leadership transfer if this snapshot reveals a new mount or subvolume inside
+        // the dataset. Nested mounts and subvolumes are not replicated, so the successor would lack
+        // their data. The successor's readiness was checked before this snapshot, so that check
+        // missed the problem.
         if (takeSnapshotOnLeader(set).hasUnreplicatedParts() && !knownIncomplete) {
           throw DatasetException.refused(
               "The handover was cancelled, because dataset "

@@ -95,8 +95,9 @@ final class DatasetTakeover {
             ? local.findLastGenerationTakenAsLeader(catalogue)
             : findNewestLocalGeneration();
     if (newestLocal == null) {
-      // This member has no replica and needs a slow full transfer. Run that transfer before asking
-      // the previous leader to take the dataset offline, to keep the outage short.
+      // This member has no replica, so it needs a slow full transfer. Pull the data now, while the
+      // previous leader may still be serving the dataset. Pulling it after the handover request
+      // would lengthen the outage.
       pullNewestSnapshotFromPeers();
     }
     if (!wasWritableOnThisMember) {
@@ -115,8 +116,9 @@ final class DatasetTakeover {
   /**
    * Returns the newest complete snapshot on this disk, or null if there is none.
    *
-   * <p>A snapshot that this failover has already pulled counts even if the Raft log does not list
-   * it. Its sender may have become unreachable, so it could not be pulled again.
+   * <p>The result may be a snapshot that this failover has pulled but that the Raft log does not
+   * list. Ignoring that snapshot could lose data, because the member that sent it may no longer be
+   * reachable.
    */
   private @Nullable Generation findNewestLocalGeneration() throws IOException {
     return newestLocal != null && local.disk.snapshots().contains(newestLocal.snapshot())
@@ -148,9 +150,9 @@ final class DatasetTakeover {
         } else if (offered != null
             && newestLocal != null
             && newestLocal.snapshot().equals(offered.generation().snapshot())) {
-          // This member already has the offered snapshot, so no transfer is needed. Copy only the
-          // sender's metadata, which says when the snapshot was last known to equal the writable
-          // dataset.
+          // This member already has the offered snapshot, so no transfer is needed. Still adopt the
+          // sender's metadata, because it records when the snapshot was last known to equal the
+          // writable dataset.
           newestLocal = offered.generation();
         }
         return;

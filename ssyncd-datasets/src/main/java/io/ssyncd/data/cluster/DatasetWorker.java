@@ -308,10 +308,10 @@ final class DatasetWorker {
         local.disk.checkHostRequirements();
       }
       local.disk.recoverInterruptedOperations(catalogue.epoch());
-      // This member has usable data if it has the writable dataset or a complete replica. On the
-      // current leader, accept the writable dataset even if its ID has changed, which means that an
-      // operator replaced it. The member can then stay leader until the operator runs "ssyncdctl
-      // data start --force".
+      // This member has usable data if it has the writable dataset or a complete replica. The
+      // writable dataset must normally have the ID that the catalogue records. A different ID means
+      // that an operator replaced the dataset. The current leader accepts a different ID, so that
+      // it can stay leader until the operator runs "ssyncdctl data start --force".
       String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveDatasetId() : null;
       state.hasData =
           (id != null

@@ -75,8 +75,8 @@ final class LocalDataset {
         findUncommittedGeneration(catalogue, held).orElse(catalogue.newestGeneration());
     Generation same =
         new Generation(last.snapshot(), last.takenMs(), nowMs, last.totalWrittenBytes());
-    // Check whether the previous snapshot is still complete on this disk. It is incomplete if a
-    // child dataset has been renamed or destroyed since the snapshot was taken.
+    // Check whether the previous snapshot still covers the whole dataset on this disk. It no longer
+    // does if a child dataset has been renamed or destroyed since the snapshot was taken.
     boolean complete = held.contains(last.snapshot());
     if (complete
         && mode == DatasetSyncUrgency.ROUTINE
@@ -144,8 +144,8 @@ final class LocalDataset {
     }
     disk.makeUnavailableToApplications(catalogue.epoch());
     if (disk.liveDatasetId()
-        // If the dataset was not the replicated one, takeOffline has moved it to a backup and the
-        // ID is now null. Otherwise it is the replicated dataset, and needs a final snapshot.
+        // A null ID means that the dataset was not the replicated one, so the call above turned it
+        // into a preserved copy. Only the replicated dataset needs a final snapshot.
         != null) {
       List<DatasetSnapshot> held = disk.snapshots();
       GenerationName last =
@@ -160,7 +160,7 @@ final class LocalDataset {
 
   /**
    * Rolls the replica back to the last snapshot that it has in common with the leader's dataset.
-   * Newer local data is moved to a backup (a preserved copy) instead of being deleted.
+   * Newer local data is kept for the operator as a preserved copy.
    */
   void rollBackToLastSnapshotSharedWithLeader(DatasetCatalogue catalogue) throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();
@@ -173,8 +173,9 @@ final class LocalDataset {
   }
 
   /**
-   * Returns whether a local snapshot is part of the history of the leader's dataset. Both ID and
-   * name must match, because btrfs snapshots with different contents can share an ID.
+   * Returns whether a local snapshot is part of the history of the leader's dataset. Compares the
+   * name as well as the ID, because two btrfs snapshots with different contents can have the same
+   * ID.
    */
   private static boolean isInLiveDatasetHistory(
       DatasetSnapshot localSnapshot, DatasetCatalogue catalogue) {
@@ -291,10 +292,11 @@ final class LocalDataset {
   }
 
   /**
-   * Returns the newest local snapshot if it was never recorded in the Raft log, or else empty.
+   * Returns the newest local snapshot if it has not been committed to the Raft log. Otherwise
+   * returns empty.
    *
-   * <p>The creation time of such a snapshot is unknown. As an estimate, the result uses the time at
-   * which the last recorded snapshot was last confirmed to be current.
+   * <p>The creation time of an uncommitted snapshot is unknown. The result uses {@link
+   * Generation#lastConfirmedCurrentMs} of the newest committed snapshot as an estimate.
    */
   private static Optional<Generation> findUncommittedGeneration(
       DatasetCatalogue catalogue, List<DatasetSnapshot> localSnapshots) {

@@ -28,8 +28,9 @@ final class LocalDatasetState {
 
   /**
    * Whether this member failed to make the dataset writable after becoming leader. The {@link
-   * DatasetSupervisor} thread clears this field once any leader has made the dataset writable.
-   * Clearing it earlier would let failing members pass leadership to each other forever.
+   * DatasetSupervisor} thread clears this field only after some leader has made the dataset
+   * writable. If the field were cleared earlier, this member would become eligible as a successor
+   * again, and failing members could pass leadership to each other forever.
    */
   volatile boolean takeoverFailed;
 

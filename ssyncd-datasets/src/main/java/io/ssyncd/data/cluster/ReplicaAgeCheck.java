@@ -51,8 +51,8 @@ final class ReplicaAgeCheck {
   private long progressNanos;
 
   /**
-   * Whether the replica lags too far behind the leader to count as ready for a failover. Once true,
-   * the value stays true until a transfer completes.
+   * Whether the replica lags so far behind the leader that it is not ready for a failover. Only a
+   * completed transfer resets this field to false.
    */
   private boolean tooOld;
 
@@ -106,9 +106,9 @@ final class ReplicaAgeCheck {
       outdated = held.name();
       behindNanos = nowNanos;
       progressNanos = nowNanos;
-      // Judge the lag by the snapshots' timestamps only if the replica is at least two snapshots
-      // behind. If it is only one behind, a large time difference may just mean that different
-      // leaders, with different clocks, took the two snapshots.
+      // Compare the snapshots' timestamps only if the replica is at least two snapshots behind. Two
+      // consecutive snapshots may come from different leaders, so a large gap between their
+      // timestamps may show a clock difference instead of a lag.
       tooOld =
           newest.name().number() - held.name().number() > 1
               && newest.lastConfirmedCurrentMs() - held.lastConfirmedCurrentMs()
@@ -129,11 +129,11 @@ final class ReplicaAgeCheck {
   }
 
   /**
-   * Returns the expected time between snapshots: the locally configured interval, or the leader's
-   * actual interval if that is longer.
+   * Returns the expected time between snapshots. This is the locally configured interval or the
+   * leader's observed interval, whichever is longer.
    *
-   * <p>The leader's interval is estimated from the gaps between its recent commits. The second
-   * longest gap is used, because the longest may have been an outage.
+   * <p>The observed interval is the second longest gap between the leader's recent commits. The
+   * longest gap is ignored, because an outage may have caused it.
    */
   private Duration expectedSnapshotInterval() {
     long usualNanos =

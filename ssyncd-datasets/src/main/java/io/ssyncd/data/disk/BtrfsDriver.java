@@ -31,9 +31,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The driver for a dataset that is a btrfs subvolume. Everything except the writable subvolume is
- * stored directly in one directory, {@code copies}, because a read-only subvolume cannot be moved
- * to another directory. For a dataset named {@code www}, that directory contains:
+ * The driver for a dataset that is a btrfs subvolume.
+ *
+ * <p>Everything except the live subvolume is stored in the replica location, {@code copies}. That
+ * directory is flat, because btrfs cannot move a read-only subvolume to another directory. For a
+ * dataset named {@code www}, the directory contains:
  *
  * <ul>
  *   <li>{@code www@ssyncd-7-812}: a replicated snapshot
@@ -42,8 +44,8 @@ import org.slf4j.LoggerFactory;
  *   <li>{@code www.down}: the writable subvolume while it is offline
  *   <li>{@code www.retired-4711}: a formerly writable subvolume that awaits deletion; see {@link
  *       DelayedSubvolumeDeleter}
- *   <li>{@code www.lost-7}: data set aside for the operator; its earlier snapshots are {@code
- *       www.lost-7@ssyncd-...}
+ *   <li>{@code www.lost-7}: a preserved copy, which is kept for the operator; its earlier snapshots
+ *       are {@code www.lost-7@ssyncd-...}
  * </ul>
  */
 final class BtrfsDriver implements DatasetDriver {
@@ -130,10 +132,11 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   /**
-   * Moves snapshots with an ambiguous ID to a backup (a preserved copy). Snapshots taken by ssyncd
-   * 1.0.0 could inherit the btrfs "received UUID" of their source subvolume. Snapshots that share
-   * this UUID cannot be told apart or sent. They are not deleted, because their data may exist only
-   * on this member.
+   * Turns snapshots that inherited their btrfs "received UUID" into a preserved copy.
+   *
+   * <p>Snapshots taken by ssyncd 1.0.0 could inherit this UUID from their source subvolume.
+   * Snapshots with the same UUID cannot be told apart, so they cannot be replicated. They are kept,
+   * because their data may exist only on this member.
    */
   private void preserveSnapshotsWithAmbiguousUuid(long epoch) throws IOException {
     List<GenerationName> inherited =
@@ -222,9 +225,9 @@ final class BtrfsDriver implements DatasetDriver {
     snapshotInfoCache.remove(name);
     lastTaken = null;
     if (readSubvolumeInfo(writableSubvolumePath()).hasReceivedUuid()) {
-      // This subvolume has a "received UUID" from btrfs receive. A snapshot that is created
-      // read-only would inherit that UUID, which must identify only one snapshot. Therefore create
-      // a writable snapshot, and then make it read-only.
+      // This subvolume has a "received UUID", which btrfs receive sets. That UUID must identify
+      // only one snapshot, but a snapshot that is created read-only would inherit it. A writable
+      // snapshot does not inherit it, so create a writable snapshot and then make it read-only.
       createSnapshotAtomically(
           name,
           () -> {
@@ -282,8 +285,8 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public String prepareToPromoteReplica(GenerationName newest, long epoch) throws IOException {
-    // Clear the path of the writable subvolume before the failover is committed to the Raft log, so
-    // that the failover can still be aborted if this step fails.
+    // Move any existing data away from the path that applications use. This step can fail, so do it
+    // now: the failover is not yet committed to the Raft log, and can still be aborted.
     moveExistingDataAwayFromLivePath(epoch);
     preservedCopies.preserve(offlinePath, epoch);
     lastTaken = null;
@@ -334,8 +337,8 @@ final class BtrfsDriver implements DatasetDriver {
     if (base.equals(part.id())) {
       return;
     }
-    // A local snapshot with the same name as the incoming one is left over from an earlier cluster.
-    // Rename it and keep it for the operator, instead of overwriting it.
+    // If a local snapshot has the same name as the incoming one, it is left over from an earlier
+    // cluster. Keep that snapshot as a preserved copy instead of overwriting it.
     preservedCopies.preserve(snapshotPath(name), epoch);
     snapshotInfoCache.remove(name);
     try {
@@ -345,8 +348,9 @@ final class BtrfsDriver implements DatasetDriver {
           || DatasetException.reasonOf(e) != DatasetException.FailureReason.BASE_DIFFERS) {
         throw e;
       }
-      // Fall back to a full transfer. On Debian 12, an incremental transfer back to a former leader
-      // can fail because btrfs receive cannot find the source file of a reflink.
+      // Fall back to a full transfer. On Debian 12, an incremental transfer to a former leader can
+      // fail if the dataset contains a reflink (a file that shares blocks with another file). btrfs
+      // receive then cannot find the other file.
       log.warn(
           "The incremental btrfs transfer failed. Pulling a full copy instead: {}", e.getMessage());
       receive(name, from, "");
@@ -376,8 +380,9 @@ final class BtrfsDriver implements DatasetDriver {
    */
   private void createSnapshotAtomically(GenerationName name, SnapshotCreator creator)
       throws IOException {
-    // Fail early if the snapshot already exists. Otherwise the ".partial" marker file would cause
-    // the existing snapshot to be deleted as incomplete.
+    // Fail before creating the ".partial" marker file if the snapshot already exists. The marker
+    // would flag the existing snapshot as incomplete, and the cleanup below would then delete that
+    // snapshot.
     if (Files.exists(snapshotPath(name), LinkOption.NOFOLLOW_LINKS)) {
 
       throw new FileAlreadyExistsException(snapshotPath(name).toString());

@@ -54,8 +54,8 @@ final class BtrfsPreservedCopies {
   }
 
   /**
-   * Moves the subvolume, directory or file at a path to a backup (a preserved copy), which stays
-   * until an operator drops it. Does nothing if the path does not exist.
+   * Turns the subvolume, directory or file at a path into a preserved copy, which stays until an
+   * operator drops it. Does nothing if the path does not exist.
    */
   void preserve(Path path, long epoch) throws IOException {
     if (!Files.exists(path, NOFOLLOW_LINKS)) {
@@ -69,9 +69,9 @@ final class BtrfsPreservedCopies {
           "Cannot move the files at the dataset's path to the directory for preserved copies, which"
               + " is in another btrfs subvolume. Moving them next to the dataset's path instead.",
           e);
-      // Preserved copies are found by listing their directory, so create the symbolic link there
-      // before moving the data. A crash between the two steps then cannot hide the data from
-      // operators.
+      // Create the symbolic link before moving the data to its hidden path. ssyncd finds preserved
+      // copies only by listing the directory that holds the link. In the opposite order, a crash
+      // between the two steps would leave data that is never reported to the operator.
       Files.createSymbolicLink(entry, hiddenPathNextToLiveSubvolume(entry));
       try {
         Files.move(path, hiddenPathNextToLiveSubvolume(entry), ATOMIC_MOVE);
@@ -92,9 +92,8 @@ final class BtrfsPreservedCopies {
   }
 
   /**
-   * Moves snapshots, given oldest first, into one backup (a preserved copy). For example, the
-   * newest snapshot becomes {@code www.lost-7}, and an older one becomes {@code
-   * www.lost-7@ssyncd-6-812}.
+   * Moves snapshots, given oldest first, into one preserved copy. For example, the newest snapshot
+   * becomes {@code www.lost-7}, and an older one becomes {@code www.lost-7@ssyncd-6-812}.
    */
   void preserveSnapshots(List<Map.Entry<GenerationName, Path>> snapshots, long epoch)
       throws IOException {
@@ -177,9 +176,9 @@ final class BtrfsPreservedCopies {
   }
 
   /**
-   * Returns a hidden path next to the writable subvolume. Data that must be kept for the operator
-   * goes there if it cannot be moved into the directory {@code copies}. That directory then holds a
-   * symbolic link to the returned path.
+   * Returns a hidden path next to the writable subvolume. A preserved copy is stored at this path
+   * if its data cannot be moved into {@code copies}, because that directory is in another
+   * subvolume. {@code copies} then holds a symbolic link to the hidden path.
    */
   private Path hiddenPathNextToLiveSubvolume(Path preservedCopyPath) {
     return live.resolveSibling("." + preservedCopyPath.getFileName());

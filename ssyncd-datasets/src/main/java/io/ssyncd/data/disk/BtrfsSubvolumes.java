@@ -57,9 +57,9 @@ final class BtrfsSubvolumes {
     String receivedUuid = field.apply("Received UUID");
     boolean received = !receivedUuid.equals("-");
     long created = Long.parseLong(field.apply("Gen at creation"));
-    // A snapshot can inherit the "Received UUID" of its source subvolume. In that case the
-    // snapshot's "Receive transid" is lower than the transaction that created the snapshot.
-    // btrfs-progs before 5.14.2 does not print "Receive transid", so the value may be null.
+    // "Receive transid" shows whether the "Received UUID" was inherited from a source subvolume. If
+    // it was, that transaction is older than the one that created this subvolume. The value may be
+    // null, because btrfs-progs before 5.14.2 does not print it.
     String receivedIn = fields.get("Receive transid");
     return new Subvolume(
         Long.parseLong(field.apply("Subvolume ID")),

@@ -14,17 +14,19 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Delays the deletion of a former leader's writable subvolume, so that late writes are not lost.
- * btrfs deletes a subvolume even during writes, and ssyncd cannot detect every writer.
+ * Delays the deletion of a former leader's writable subvolume. A process may still be writing to
+ * the subvolume, because ssyncd cannot detect every writer. btrfs would delete the subvolume
+ * anyway, and those writes would be lost.
  *
- * <p>The subvolume is made read-only and renamed to {@code www.retired-TRANSACTION} for a waiting
- * period (the quarantine). If a process writes to an already open file during that period, the
- * subvolume is kept for the operator instead of being deleted.
+ * <p>The subvolume is therefore made read-only and renamed to {@code www.retired-TRANSACTION} for a
+ * waiting period (the quarantine). Files that were already open can still be written. If that
+ * happens during the quarantine, the subvolume becomes a preserved copy instead of being deleted.
  */
 final class DelayedSubvolumeDeleter {
   /**
-   * How long the formerly writable subvolume is kept before deletion, so that late writes are
-   * detected. The time is well above the 30 s for which Linux keeps dirty pages by default.
+   * How long a formerly writable subvolume is kept before deletion. Writes to files that are still
+   * open must reach the disk within this time to be detected. The time is therefore well above the
+   * 30 s for which Linux keeps dirty pages by default.
    */
   static final Duration QUARANTINE = Duration.ofMinutes(10);
 
@@ -87,9 +89,9 @@ final class DelayedSubvolumeDeleter {
   }
 
   /**
-   * Processes the formerly writable subvolumes that await deletion. A subvolume that has changed
-   * since its last snapshot is kept as a backup (a preserved copy). An unchanged one is deleted
-   * once its waiting period is over, or once a newer subvolume awaits deletion.
+   * Deletes or preserves each formerly writable subvolume that is in quarantine. A subvolume that
+   * has changed since its last snapshot becomes a preserved copy. An unchanged one is deleted once
+   * its quarantine is over, or once a newer subvolume is in quarantine.
    */
   void deleteOrPreserveQuarantinedSubvolumes(long epoch) throws IOException {
     SortedMap<Long, Path> all = new TreeMap<>();

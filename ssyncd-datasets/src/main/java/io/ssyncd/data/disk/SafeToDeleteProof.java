@@ -24,8 +24,8 @@ final class SafeToDeleteProof {
   }
 
   /**
-   * Allows the deletion of a backup (a preserved copy) that the operator has asked to drop. The
-   * returned proof is invalid if {@code name} is not the name of such a backup.
+   * Returns a proof for deleting a preserved copy that the operator has asked to drop. The proof is
+   * invalid if {@code name} is not the name of a preserved copy.
    */
   static SafeToDeleteProof forPreservedCopyDroppedByOperator(
       PreservedCopyNames copyNames, String name) {
@@ -59,10 +59,10 @@ final class SafeToDeleteProof {
   }
 
   /**
-   * Returns a proof that data may be deleted because it equals a snapshot which stays on this disk.
+   * Returns a proof for deleting data that equals a snapshot. The snapshot must stay on this disk.
    *
-   * @param differsFromSnapshot whether the data differed from that snapshot after the last possible
-   *     write; true makes the proof invalid
+   * @param differsFromSnapshot whether the data differs from the snapshot; true makes the proof
+   *     invalid. The caller must compare them after the last possible write.
    */
   static SafeToDeleteProof forDataUnchangedSinceSnapshot(
       String dataDescription, boolean differsFromSnapshot) {

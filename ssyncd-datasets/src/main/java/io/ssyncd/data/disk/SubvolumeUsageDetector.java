@@ -19,8 +19,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Finds the processes, mounts and devices that could still write to a btrfs subvolume after it was
- * moved. Files are matched to the subvolume by device number, because each subvolume has its own
- * device number, which is the same in every mount namespace.
+ * moved.
+ *
+ * <p>A file belongs to the subvolume if both have the same device number. Each subvolume has its
+ * own device number. Unlike a path, that number is the same in every mount namespace.
  */
 final class SubvolumeUsageDetector {
   private static final Logger log = LoggerFactory.getLogger(SubvolumeUsageDetector.class);
@@ -108,9 +110,10 @@ final class SubvolumeUsageDetector {
     if (!searchedMountTables.add(mounts)) {
       return Optional.empty();
     }
-    // Check whether a loop device or an overlay mount writes into the subvolume. Resolve each
-    // backing path twice: in the inspected process's mount namespace, and in the daemon's. The
-    // second lookup is needed because a container's overlay names a directory on the host.
+    // Check whether a loop device or an overlay mount writes into the subvolume. Look up the path
+    // that it writes to in both the inspected process's mount namespace and the daemon's. The
+    // daemon's namespace is needed, because a container's overlay mount refers to a path on the
+    // host.
     return Stream.concat(
             loopDevices.stream(), KernelFileWriterScanner.parseOverlayMounts(mounts).stream())
         .filter(user -> isInSubvolume(root + user.path()) || isInSubvolume(user.path()))

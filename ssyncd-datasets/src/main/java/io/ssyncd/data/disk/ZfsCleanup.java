@@ -45,8 +45,8 @@ final class ZfsCleanup {
 
   /**
    * Destroys the datasets that an interrupted transfer left in the staging area, where new datasets
-   * are received. If any of them holds data that did not come from that transfer, the entire
-   * staging area is kept as a backup (a preserved copy) instead.
+   * are received. If any of them holds data that did not come from that transfer, nothing is
+   * destroyed. The entire staging area then becomes a preserved copy.
    */
   void discardStagedDatasets(long epoch) throws IOException {
     if (!pool.exists(pool.incoming)) {
@@ -133,9 +133,10 @@ final class ZfsCleanup {
   }
 
   /**
-   * Returns whether a dataset's contents have changed since the given snapshot. Takes a temporary
-   * snapshot and measures the send stream between the two, because the ZFS property {@code written}
-   * also counts internal metadata updates.
+   * Returns whether a dataset's contents have changed since the given snapshot. The ZFS property
+   * {@code written} cannot prove a change, because it also counts internal metadata updates. This
+   * method therefore takes a temporary snapshot, and measures the send stream between the two
+   * snapshots.
    */
   private boolean hasChangedSince(ZfsDatasetInfo dataset, SnapshotOrBookmark snapshot)
       throws IOException {
@@ -153,9 +154,11 @@ final class ZfsCleanup {
   }
 
   /**
-   * Returns one explanation for each of the snapshots that must not be deleted. A snapshot may be
-   * deleted only if it was left by an interrupted transfer. A transfer counts as interrupted if the
-   * replica's top-level dataset, which is received last, lacks the snapshot.
+   * Returns one reason for each given snapshot that must be kept. Only a snapshot from an
+   * interrupted transfer may be deleted.
+   *
+   * <p>A transfer receives the replica's top-level dataset last. If that dataset lacks the
+   * snapshot, the transfer was therefore interrupted.
    */
   private static List<String> findReasonsToKeepSnapshots(
       List<SnapshotOrBookmark> snapshots, List<ZfsDatasetInfo> replicaTree) {

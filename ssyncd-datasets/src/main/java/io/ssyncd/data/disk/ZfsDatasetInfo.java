@@ -47,8 +47,8 @@ record ZfsDatasetInfo(
    * A ZFS snapshot or bookmark.
    *
    * @param name the full name, such as {@code tank/www@ssyncd-7-812}
-   * @param targetPath the path below the top dataset to which the received dataset must be renamed;
-   *     null if not recorded; see {@link ZfsReplicaRenameAndRollback}
+   * @param targetPath the destination of a received dataset that must be renamed, relative to the
+   *     top dataset; null if no destination is recorded. See {@link ZfsReplicaRenameAndRollback}.
    * @param held whether the snapshot has a {@code zfs hold}
    */
   record SnapshotOrBookmark(

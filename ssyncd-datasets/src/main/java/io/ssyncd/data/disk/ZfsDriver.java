@@ -181,9 +181,9 @@ final class ZfsDriver implements DatasetDriver {
       throw new DatasetException(
           DatasetException.FailureReason.BUSY, pool.live + " is in use by " + overlay.get());
     }
-    // The replicated dataset has either the replica's name or the live name (the one that
-    // applications use), because a failover renames it. If the replica exists, the dataset with the
-    // live name must be a different one that ssyncd does not replicate.
+    // A failover renames the replicated dataset between its replica name and its live name (the one
+    // that applications use), so it never has both names. If both names exist, the dataset with the
+    // live name is an unrelated one that ssyncd does not replicate.
     boolean isUnrelatedDataset = pool.exists(pool.replica);
     if (!isUnrelatedDataset) {
       for (ZfsDatasetInfo part :

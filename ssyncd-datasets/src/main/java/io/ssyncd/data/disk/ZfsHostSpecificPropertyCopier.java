@@ -8,8 +8,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Copies host-specific properties, such as quotas and the user properties of backup tools, to a
- * dataset that replaces another. ZFS passes them neither to a clone nor to a received dataset.
+ * Copies host-specific ZFS properties from a dataset to its replacement. Examples are quotas and
+ * the user properties of backup tools. The replacement is a clone or a received dataset, and ZFS
+ * does not pass these properties to either.
  */
 final class ZfsHostSpecificPropertyCopier {
   private static final Logger log = LoggerFactory.getLogger(ZfsHostSpecificPropertyCopier.class);

@@ -45,12 +45,13 @@ final class ZfsIntentLogs {
   }
 
   /**
-   * Replays the ZFS intent log of a replica by mounting the replica, unless the replica is
+   * Replays the ZFS intent log of a replica by mounting the replica. Does nothing if the replica is
    * encrypted.
    *
-   * <p>Even a read-only mount modifies an encrypted dataset after a receive, because OpenZFS then
-   * computes user accounting. An encrypted replica normally has nothing to replay anyway. It has an
-   * intent log only if an operator mounted it or ssyncd 1.0.0 took it offline.
+   * <p>Mounting would modify an encrypted replica, even if the mount is read-only, because OpenZFS
+   * computes user accounting when it mounts such a dataset after a receive. Skipping the replay
+   * normally loses nothing. An encrypted replica has an intent log only if an operator mounted it
+   * or ssyncd 1.0.0 took it offline.
    */
   void replayIntentLogUnlessEncrypted(ZfsDatasetInfo dataset) throws IOException {
     if (!dataset.isEncrypted()) {

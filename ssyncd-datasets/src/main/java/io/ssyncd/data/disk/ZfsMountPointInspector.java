@@ -19,8 +19,9 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Inspects the mount points of a ZFS dataset, using the mount table as of this object's creation.
- * OpenZFS mounts over a non-empty directory, which would hide the files in it.
+ * Inspects the mount points of a ZFS dataset, for example to find files that mounting would hide.
+ * Such files can exist, because OpenZFS mounts over a non-empty directory. The mount table is read
+ * once, when this object is created.
  */
 final class ZfsMountPointInspector {
   private final Dataset set;
@@ -111,8 +112,8 @@ final class ZfsMountPointInspector {
   }
 
   /**
-   * Moves any local files that mounting the dataset would hide to a backup (a preserved copy).
-   * Throws with {@link DatasetException.FailureReason#REFUSED} if some cannot be moved.
+   * Moves the local files that mounting the dataset would hide into a preserved copy. Throws with
+   * {@link DatasetException.FailureReason#REFUSED} if any of them cannot be moved.
    */
   void preserveFilesThatMountingWouldHide(long epoch) throws IOException {
     List<String> strays = mountPointsWithStrayFiles();

@@ -40,8 +40,8 @@ record ZfsMountTable(Path procDirectory) {
   }
 
   /**
-   * Returns an overlay mount that writes into the dataset or a descendant, if any. Such an overlay
-   * does not make the unmount fail, so it must be detected separately.
+   * Returns an overlay mount that writes into the dataset or a descendant, if any. This check is
+   * needed because unmounting the dataset succeeds even while such an overlay is using it.
    */
   Optional<String> findOverlayMountWritingToDataset(String dataset) throws IOException {
     List<Mount> own = read().stream().filter(mount -> mount.belongsTo(dataset)).toList();

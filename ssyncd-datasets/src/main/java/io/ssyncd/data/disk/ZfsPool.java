@@ -36,9 +36,10 @@ import org.slf4j.LoggerFactory;
  */
 final class ZfsPool {
   /**
-   * The ZFS user property that records the path to which a received dataset must be renamed within
-   * the replica. It is set on the received snapshot. Its value is a dot followed by the path, such
-   * as {@code ./a/deep}. See {@link SnapshotOrBookmark#targetPath}.
+   * The ZFS user property that stores a received dataset's final path within the replica. The
+   * dataset must later be renamed to that path. The property is set on the received snapshot. Its
+   * value is a dot followed by the path, such as {@code ./a/deep}. See {@link
+   * SnapshotOrBookmark#targetPath}.
    */
   static final String TARGET_PATH_PROPERTY = "ssyncd:place";
 

@@ -19,16 +19,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Creates, lists and drops the preserved copies of a ZFS dataset. A preserved copy is data that
- * ssyncd sets aside for the operator instead of destroying it. A copy named {@code www.lost-7} is
- * one of:
+ * Creates, lists and destroys the preserved copies of a ZFS dataset. A preserved copy is data that
+ * ssyncd keeps for the operator instead of destroying it. A copy named {@code www.lost-7} has one
+ * of three forms:
  *
  * <ul>
- *   <li>a dataset with its descendants, stored below {@code copies}, the parent dataset of all
- *       replicas;
- *   <li>a directory that was moved off a mount point, for example to {@code /srv/.www.lost-7}. An
- *       empty dataset below {@code copies} records that path in its property {@code ssyncd:files};
- *   <li>snapshots of the replicated dataset itself, renamed to {@code @www.lost-7}.
+ *   <li>A dataset with its descendants. It is stored below {@link ZfsPool#copies}, the parent
+ *       dataset of all replicas.
+ *   <li>A directory that was moved away from a mount point, for example to {@code
+ *       /srv/.www.lost-7}. An empty dataset below {@link ZfsPool#copies} records the new path in
+ *       its property {@code ssyncd:files}.
+ *   <li>Snapshots of the replicated dataset itself, renamed to {@code @www.lost-7}.
  * </ul>
  */
 final class ZfsPreservedCopies {
@@ -91,9 +92,9 @@ final class ZfsPreservedCopies {
     List<String> taken = new ArrayList<>(pool.usedPreservedCopyNames());
     String copyName = null;
     for (String name :
-        // Reuse the name that an interrupted attempt chose for this preserved copy. Such an attempt
-        // has created the empty dataset that records the directory's new path, but has not moved
-        // the directory yet.
+        // Preserving a directory takes two steps: create an empty dataset that records the new
+        // path, then move the directory. If an earlier attempt stopped between these steps, reuse
+        // the name that it chose.
         taken) {
       if (pool.copyNames.isPreservedCopyName(name)
           && findDirectoryHoldingPreservedFiles(name)

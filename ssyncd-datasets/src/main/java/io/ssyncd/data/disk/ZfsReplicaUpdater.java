@@ -63,7 +63,8 @@ final class ZfsReplicaUpdater {
   /**
    * The names of the local datasets that need a full transfer instead of an incremental one. ZFS
    * rejects an incremental stream if the receiving dataset once had large blocks and the sending
-   * dataset never had any. That happens on failback after the large files were deleted.
+   * dataset never had any. This happens when replication changes direction at a failback, if the
+   * files with large blocks were deleted earlier.
    */
   private final Set<String> needsFullCopy = ConcurrentHashMap.newKeySet();
 
@@ -138,9 +139,9 @@ final class ZfsReplicaUpdater {
    * received streams.
    */
   static void discardPartialTransfers(ZfsPool pool, long epoch) throws IOException {
-    // Finish any interrupted renames first. A rename can temporarily move existing child datasets
-    // of the replica into the staging dataset, the parent of newly received datasets. Those
-    // children must not be destroyed together with the staging dataset.
+    // New datasets are received below a staging dataset, which this method destroys. An interrupted
+    // rename may have left existing child datasets of the replica there too. Finish the renames
+    // first, so that those children are not destroyed.
     new ZfsReplicaRenameAndRollback(pool).finishPendingRollbackOrReceive(epoch);
     ZfsCleanup deletion = new ZfsCleanup(pool);
     for (ZfsDatasetInfo part : listDatasetsWithInterruptedReceive(pool)) {

@@ -29,8 +29,9 @@ final class ZfsSnapshotOffer implements SnapshotOffer {
 
   /**
    * Matches the flags {@code savedok} and {@code rawok} in a decoded ZFS resume token. ssyncd never
-   * uses these flags, so it rejects a token that has one. With {@code savedok}, ZFS would choose
-   * the dataset to send by the name in the token, whereas ssyncd validates only the token's GUID.
+   * uses these flags, and rejects a token that has one. ssyncd validates only the GUID in a token.
+   * With {@code savedok}, ZFS would select the dataset by the name in the token instead, which
+   * would bypass that validation.
    */
   private static final Pattern UNSUPPORTED_STREAM_FLAG =
       Pattern.compile("\\s*(savedok|rawok)\\b.*");

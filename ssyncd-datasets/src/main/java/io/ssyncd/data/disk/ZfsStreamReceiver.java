@@ -76,8 +76,9 @@ final class ZfsStreamReceiver {
       receiveFull(target.name());
       return;
     }
-    // Replay the ZFS intent log first. If the log contains writes, ZFS then rejects the incoming
-    // stream instead of silently discarding those writes.
+    // The ZFS intent log may hold local writes that are not in the dataset yet. Replay it first, so
+    // that ZFS sees those writes and rejects the incoming stream. Otherwise ZFS would silently
+    // discard them.
     pool.intentLogs.replayIfNotYetReplayed(target);
     try {
       pool.zfs.runWithInput(
@@ -108,9 +109,10 @@ final class ZfsStreamReceiver {
   }
 
   /**
-   * Destroys the snapshots that other tools took during the transfer, newest first. Stops at the
-   * first one that differs from the last replicated snapshot or cannot be destroyed. For example,
-   * ZFS refuses to destroy the origin of the temporary clone into which it receives the stream.
+   * Destroys the snapshots that other tools took during the transfer, because they would make ZFS
+   * reject the stream. Starts with the newest, and stops at the first one that differs from the
+   * last replicated snapshot or cannot be destroyed. For example, ZFS receives the stream into a
+   * temporary clone of a snapshot, and refuses to destroy that snapshot.
    */
   private void destroySnapshotsTakenDuringTransfer(ZfsDatasetInfo target) throws IOException {
     List<SnapshotOrBookmark> earlier =

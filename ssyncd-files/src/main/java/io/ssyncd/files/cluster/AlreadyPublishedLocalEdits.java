@@ -6,17 +6,17 @@ import io.ssyncd.files.TreeEntry;
 import java.util.Map;
 
 /**
- * Detects local edits that are identical to a change that another member published, as happens when
- * an Ansible playbook runs on all hosts.
+ * Detects local edits that are identical to a change that another member published. This happens,
+ * for example, when an Ansible playbook runs on all hosts.
  *
- * <p>Such edits must be detected before that version is installed, because afterwards they no
- * longer look like local edits. If the version is rolled back, this member must back them up,
- * because the publishing member may no longer have them.
+ * <p>If the published version is rolled back, this member must save these edits as conflict copies,
+ * because the publishing member may no longer have them. The edits must be detected before the
+ * version is installed. Afterwards they equal the installed version and no longer look like edits.
  */
 final class AlreadyPublishedLocalEdits {
   /**
-   * Tests whether a local edit makes the same change as a published version. Callers pass a method
-   * reference to one of the static methods of the enclosing class.
+   * Tests whether a local edit makes the same change as a published version. The static methods of
+   * {@link AlreadyPublishedLocalEdits} are the implementations.
    */
   @FunctionalInterface
   interface AlreadyPublishedEditDetector {
@@ -41,8 +41,8 @@ final class AlreadyPublishedLocalEdits {
 
   /**
    * Returns whether installing {@code incoming} would overwrite or delete a file that a user has
-   * saved locally without changing its content. Such a file has the same content as in the
-   * installed version, {@code installed}, but a different modification time.
+   * saved again with unchanged content. Such a file is recognised by its modification time, which
+   * differs from that in {@code installed} although the content is the same.
    */
   static boolean wouldReplaceFileRewrittenWithSameContent(
       Manifest installed, Manifest local, Manifest incoming) {

@@ -23,9 +23,9 @@ final class ConflictCopyTracker {
   private final FileSetContext context;
 
   /**
-   * The numbers of the versions that need no further comparison with the existing conflict copies.
-   * Each successfully rolled-out version is compared with the copies, so that copies with the same
-   * content can be deleted.
+   * The numbers of the versions that need no further comparison with the conflict copies. The
+   * comparison finds the copies that can be deleted, because a successfully rolled-out version has
+   * the same content.
    */
   private final Set<Long> compared = new HashSet<>();
 

@@ -10,15 +10,15 @@ import java.util.TreeSet;
 
 /**
  * Blocks publishing while members disagree on which files belong to a file set. The settings {@code
- * exclude} and {@code only} select those files. If these settings differed, a member would delete
- * the local files that the publisher had left out.
+ * exclude} and {@code only} select those files. If the settings differed, a member would delete its
+ * local files that the publisher had left out.
  *
- * <p>The setting {@code only} needs a stricter check. A member that lacks it, such as one running
- * ssyncd 1.0.0, could delete most of its directory. If {@code only} is set, even unreachable
- * members must therefore have reported the same patterns. Their reports are stored on disk, so that
- * they survive a restart.
+ * <p>If {@code only} is set, even unreachable members must have reported the same patterns. The
+ * check is stricter because a member without that setting, such as one that runs ssyncd 1.0.0,
+ * could delete most of its directory. The reports are stored on disk, so that they survive a
+ * restart.
  *
- * <p>Used by the file set's thread alone.
+ * <p>Used only by the file set's thread.
  */
 final class FileSelectionMismatchGuard {
   private final FileSet set;

@@ -101,10 +101,12 @@ final class FileSetContentStore {
   }
 
   /**
-   * Stores a manifest and pins it, which protects it and its file contents from garbage collection.
-   * The file set's previous pin for the same purpose is released.
+   * Stores a manifest and pins it. A pin protects the manifest and its file contents from garbage
+   * collection. A file set has one pin for each purpose, so the new pin replaces the previous one
+   * with the same purpose.
    *
-   * @param pinPurpose the purpose of the pin within the file set, such as the last scan
+   * @param pinPurpose a name that says why the manifest is needed, for example because it describes
+   *     the last scan
    * @param storeContents stores the file contents and returns their manifest
    * @return the manifest's hash
    */

@@ -63,8 +63,8 @@ record FileSetMemberState(
   static final String WITHHELD_PREFIX = "not replicated: ";
 
   /**
-   * Returns whether {@link #problem} reports a problem that prevents the member from applying a
-   * version. Unpublished edits and unreplicated files do not prevent that.
+   * Returns whether {@link #problem} prevents the member from installing a version. Every problem
+   * does, except unpublished edits and files that are left out of replication.
    */
   boolean isBlockedFromApplyingVersions() {
     return !problem.isEmpty()

@@ -49,14 +49,15 @@ record FileSetPeerRequest(
      */
     RELOAD,
     /**
-     * Makes the member read all files again. The response is the member's current time (i64); the
-     * scan is done once {@link FileSetMemberState#lastScanMs} has reached that time.
+     * Makes the member start a full scan, which reads all files again. The response is the member's
+     * current time (i64). The requester knows that the scan has finished once {@link
+     * FileSetMemberState#lastScanMs} reaches that time.
      */
     VERIFY,
     /**
-     * Requests several small files in one round trip. The response contains the files in the
-     * requested order, as many as fit into {@link #CHUNK_BYTES}. Each file is preceded by its
-     * length (u16).
+     * Requests the complete contents of several small files in one round trip. The response
+     * contains as many of the files as fit into {@link #CHUNK_BYTES}, in the requested order. Each
+     * file is preceded by its length (u16).
      */
     WHOLE,
     /**

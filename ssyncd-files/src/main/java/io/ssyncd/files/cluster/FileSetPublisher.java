@@ -264,15 +264,11 @@ final class FileSetPublisher {
   }
 
   /**
-   * Returns whether this member has one of these versions installed:
+   * Returns whether this member has the cluster's current version installed.
    *
-   * <ul>
-   *   <li>the cluster's current version
-   *   <li>a failed version that the cluster has rolled back to the current version
-   * </ul>
-   *
-   * <p>The second case counts because a member may be unable to roll back, for example if an
-   * upgraded service rejects its old configuration.
+   * <p>Also returns true if this member still has a rolled-back version that was based on the
+   * current version. Such a member must be allowed to publish, because it may be unable to roll
+   * back. For example, an upgraded service may reject its old configuration.
    */
   private boolean hasAppliedCurrentVersion(FileSetVersionHistory history) {
     FileSetVersion live = history.find(tree.liveVersion());

@@ -22,8 +22,8 @@ final class FileSetReadiness {
    * A period in which this member's files differ from the cluster's current version.
    *
    * @param version the version that was installed on this member when the period began
-   * @param isDifferenceIntended whether the difference is intended, as with local files that are
-   *     not replicated
+   * @param isDifferenceIntended whether the files are expected to differ, for example because some
+   *     local files are not replicated
    * @param sinceNanos when the period began
    */
   private record OutOfSyncPeriod(long version, boolean isDifferenceIntended, long sinceNanos) {}

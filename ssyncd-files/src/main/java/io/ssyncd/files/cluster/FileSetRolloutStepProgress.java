@@ -9,8 +9,9 @@ import java.io.IOException;
  * leader polls this value.
  *
  * @param version the version being processed
- * @param completedWorkUnits a counter of completed work; the leader keeps waiting while it grows
- * @param reason the reason for a refusal or for the last failed attempt; otherwise empty
+ * @param completedWorkUnits a counter that grows as the operation advances. The leader keeps
+ *     waiting for the member as long as it grows
+ * @param reason why the member refused the version or why its last attempt failed; otherwise empty
  */
 record FileSetRolloutStepProgress(
     long version, State state, int completedWorkUnits, String reason) {

@@ -24,9 +24,9 @@ import org.slf4j.LoggerFactory;
  */
 record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
   /**
-   * The name that warnings show if members differ in the setting {@code exclude} or {@code only}.
-   * The two settings share one hash, so that even ssyncd 1.0.0, which does not know {@code only},
-   * notices a difference in that setting.
+   * The setting name that a warning shows if members differ in {@code exclude} or {@code only}. One
+   * name covers both settings because they share one hash. ssyncd 1.0.0 does not know {@code only},
+   * but compares that hash and so still notices a difference.
    */
   static final String SELECTION_KEY = "exclude or only";
 
@@ -56,9 +56,10 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
   }
 
   /**
-   * Returns the {@code exclude} and {@code only} patterns in the form that is hashed. Without
-   * {@code only}, the patterns stay in their configured order, so that the hash equals that of
-   * release 1.0.0. Otherwise they are sorted, because their order has no effect.
+   * Returns the {@code exclude} and {@code only} patterns in the form that is hashed. If {@code
+   * only} is set, both lists are sorted, because the order of patterns has no effect. If it is not
+   * set, the {@code exclude} patterns keep their configured order, so that the hash equals the one
+   * that ssyncd 1.0.0 computes.
    */
   private static List<?> normalizedExcludeAndOnlyPatterns(FileSet set) {
     return set.only().isEmpty()
@@ -67,9 +68,9 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
   }
 
   /**
-   * Returns a copy of this digest with an ID for the directory at {@code path}. The ID consists of
-   * the host's boot ID and the directory's device and inode, so it reveals whether two members
-   * share one directory.
+   * Returns a copy of this digest that also identifies the directory at {@code path}. The directory
+   * ID consists of the host's boot ID and the directory's device and inode. Two members with the
+   * same ID therefore use the same directory on the same host.
    */
   FileSetSettingsDigest withBootIdAndInodeOf(Path path) {
     try {

@@ -87,8 +87,9 @@ final class FileSetStateFile {
   }
 
   /**
-   * Persists the manifest hash of version {@code nextVersion} before it replaces version {@code
-   * installedVersion}. The hashes of all other versions are discarded.
+   * Stores the manifest hash of {@code nextVersion} on disk. Call this before installing that
+   * version. Keeps the hash of {@code installedVersion}, and discards the hashes of all other
+   * versions.
    */
   void saveManifestHashOfVersionToInstall(
       long installedVersion, long nextVersion, Hash nextManifestHash) throws IOException {

@@ -37,8 +37,9 @@ final class FileSetVersionSwitcher {
   private final Lock switchLock = new ReentrantLock();
 
   /**
-   * The number of the installed version if this member published it from another directory ({@code
-   * files write --from}) or by restoring an older version. Otherwise 0.
+   * The number of the installed version if this member imported it, otherwise 0. A version is
+   * imported if it was published from another directory ({@code files write --from}) or by
+   * restoring an older version.
    */
   private long importedVersion;
 
@@ -96,18 +97,18 @@ final class FileSetVersionSwitcher {
     long base = tree.resumeInstallAndGetLastCompleteVersion();
     FileSetVersionHistory versions = context.table().historyOf(name);
     FileSetVersion own = ownVersions.findVersionPublishedLocallyOnTopOf(versions, base);
-    // Local edits are normally found by comparing the directory with the version that this member
-    // last published. If that comparison is unreliable, back up all existing files as conflict
-    // copies. It is unreliable if that version may no longer be in the cluster's history, or if the
-    // directory has no version installed (its disk may have been replaced).
+    // Decide whether to save all existing files as conflict copies, instead of only the edited
+    // ones. Edits are found by comparing the directory with the version that this member last
+    // published. That is unreliable in two cases: the cluster may have pruned that version from its
+    // history, or the directory has no installed version (its disk may have been replaced).
     boolean inDoubt =
         base == 0 ? own != null : ownVersions.mayHistoryHavePrunedProposalBasedOn(versions, base);
     if (base == 0) {
       own = null;
     }
     if (own != null && own.number() < next.number()) {
-      // This member published a version from its directory but never recorded it as installed.
-      // Record it now, because later local edits are based on that version.
+      // This member published a version from its live directory, but has not yet marked that
+      // version as installed. Mark it now, because any later local edits were made on top of it.
       Manifest proposed = context.blobFetcher().fetchManifest(name, own.manifest(), "").manifest();
       stateFile.saveManifestHashOfVersionToInstall(base, own.number(), own.manifest());
       tree.markPublished(own.number(), proposed);
@@ -126,9 +127,9 @@ final class FileSetVersionSwitcher {
             && wasIncomingChangeAlsoMadeLocally(
                 base, manifest, AlreadyPublishedLocalEdits::isIncomingChangeAlreadyMadeLocally);
     if (duplicate && !preserveBase) {
-      // The new version contains a change that a user has also made locally. If the version is
-      // rolled back, the user's edit must be backed up. Save the version's number before changing
-      // any file, so that a crash during the installation cannot lose this information.
+      // A user has also made one of the new version's changes locally. If the version is rolled
+      // back, that edit must be saved as a conflict copy. Store the version's number as a reminder,
+      // and do so before changing any file, so that it survives a crash during the installation.
       stateFile.saveVersionWithLocalEditsAwaitingRollout(next.number());
     }
     stateFile.saveManifestHashOfVersionToInstall(base, next.number(), next.manifest());
@@ -169,9 +170,9 @@ final class FileSetVersionSwitcher {
   }
 
   /**
-   * Returns whether the directory contains local edits that were published, but never rolled out
-   * successfully. Before another version is installed, those files must be saved as conflict
-   * copies.
+   * Returns whether the directory contains local edits that are part of a published version whose
+   * rollout has not succeeded. The edited files must then be saved as conflict copies before
+   * another version is installed.
    */
   private boolean hasLocalEditsPublishedButNotRolledOut(
       FileSetVersionHistory versions, long installedVersion) {
@@ -182,9 +183,9 @@ final class FileSetVersionSwitcher {
         : containsLocalEditsNotRolledOut(installed)) {
       return true;
     }
-    // If an installation was interrupted, the directory may hold files of a version newer than
-    // installedVersion. Those files need a backup too if that version contained this member's edits
-    // and was rolled back.
+    // An interrupted installation may have left files of a version newer than installedVersion in
+    // the directory. If that newer version contained this member's edits and was rolled back, its
+    // files must also be saved as conflict copies.
     return tree.liveVersion() != installedVersion
         && versions.all().stream()
             .anyMatch(
@@ -211,9 +212,9 @@ final class FileSetVersionSwitcher {
   }
 
   /**
-   * Returns whether a user has made a local edit that {@code next} also makes to {@code
-   * baseVersion}. Returns true if the comparison fails, because a false positive only causes an
-   * unnecessary backup.
+   * Returns whether a user has locally made one of the changes between {@code baseVersion} and
+   * {@code next}. Also returns true if the comparison fails, because a false positive only causes
+   * an unnecessary conflict copy.
    *
    * @param detector compares the live directory with the two versions
    */

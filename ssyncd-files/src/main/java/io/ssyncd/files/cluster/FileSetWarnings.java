@@ -157,8 +157,8 @@ final class FileSetWarnings {
               .map(each -> each.getKey() + " " + each.getValue())
               .collect(Collectors.joining("; ")));
     }
-    // Members install a version one at a time, so during a rollout it is normal that only one
-    // member has the version. Warn about that only after the rollout has succeeded.
+    // Warn that only one member has the current version, but not before its rollout has succeeded.
+    // During a rollout that state is normal, because members install the version one at a time.
     boolean proven = current != null && current.state() == FileSetVersion.State.PROVEN;
     if (proven && members.size() > 1 && copies.size() == 1) {
       addWarning(

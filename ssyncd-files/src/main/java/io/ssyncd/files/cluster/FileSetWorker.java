@@ -33,8 +33,9 @@ final class FileSetWorker implements AutoCloseable {
   private static final long SHUTDOWN_TIMEOUT_MS = 10_000;
 
   /**
-   * Limits the time spent on recording the {@link io.ssyncd.files.LocalEditHistory}. The interval
-   * between two recordings is at least this factor times the duration of the previous recording.
+   * Limits the share of time spent on updating the {@link io.ssyncd.files.LocalEditHistory}. If an
+   * update takes 10 ms, for example, the next one starts at least this many times 10 ms after the
+   * start of that update.
    */
   private static final int OBSERVE_INTERVAL_FACTOR = 5;
 
@@ -233,8 +234,9 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /**
-   * Loads the existing conflict copies at startup. Also protects the installed version's contents
-   * from garbage collection, because the cluster may have pruned that version from its history.
+   * Loads the list of conflict copies at startup. Also protects the installed version's contents
+   * from garbage collection. Garbage collection would otherwise delete them if the cluster has
+   * pruned that version from its history.
    */
   private void restoreStateAtStartup() {
     Hash installedManifestHash = stateFile.manifestHashOf(tree.liveVersion());
@@ -314,8 +316,8 @@ final class FileSetWorker implements AutoCloseable {
 
   /**
    * Records the current contents of the files that a user is editing. If an incoming version later
-   * has one of the recorded contents, it holds an earlier state of the local file. The local file
-   * is then kept, and no conflict is reported.
+   * has one of the recorded contents, that version is just an earlier state of the same edit. The
+   * newer local file is then kept, and no conflict is reported.
    */
   private void recordContentsOfFilesBeingEdited() {
     long began = System.nanoTime();
@@ -372,8 +374,9 @@ final class FileSetWorker implements AutoCloseable {
               + FileSetContext.errorMessage(e);
       if (depth
           == ScanDepth
-              // Update the time of the last full scan even though this scan failed. The member that
-              // requested the scan waits for that time to advance before it reads the result.
+              // Advance the time of the last full scan even though this scan failed. Otherwise the
+              // member that requested the scan would keep waiting, because it reads the result only
+              // after that time has advanced.
               .ALL_FILES) {
         lastFullScanManifest = null;
         readMs = now;

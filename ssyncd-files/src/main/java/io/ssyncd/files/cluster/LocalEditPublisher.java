@@ -72,9 +72,9 @@ final class LocalEditPublisher {
         && !directoryDigest.equals(refusedDigest)
         && System.nanoTime() - retryAtNanos >= 0) {
       publishInProgress = true;
-      // Forget which directory contents were last refused, because this attempt replaces the
-      // warning about them. If a user restores those contents later, publishing is then attempted
-      // again and the warning reappears.
+      // refusedDigest prevents retries of the directory contents that were last refused. Clear it,
+      // because this attempt replaces the warning about those contents. If a user later restores
+      // them, they are then tried again and the warning reappears.
       refusedDigest = null;
       CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
       var unused =

@@ -12,9 +12,11 @@ import java.util.Set;
  * came from.
  *
  * <p>A member does not install a version that it proposed from its own live directory, because that
- * would overwrite newer local edits. It must still install any other version with the same content,
- * because a user may have reverted the directory since the proposal. Versions are therefore matched
- * by proposal and not by content alone.
+ * would overwrite newer local edits.
+ *
+ * <p>Such a version is recognised by its proposal, and not by its content alone. Any other version
+ * with the same content must still be installed, because a user may have reverted the directory
+ * since the proposal.
  *
  * <p>Not thread-safe.
  */
@@ -97,8 +99,9 @@ final class LocallyProposedVersions {
   }
 
   /**
-   * Forgets where the files of the recorded proposals came from. Call this after installing a
-   * version: by then, all earlier local edits are either published or backed up as conflict copies.
+   * Forgets the source of the files (live directory or import) of every recorded proposal. Call
+   * this after installing a version. The sources no longer matter then, because all earlier local
+   * edits are either published or saved as conflict copies.
    */
   void clear() {
     sourceByProposal.clear();

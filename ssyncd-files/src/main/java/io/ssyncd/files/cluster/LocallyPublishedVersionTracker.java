@@ -52,9 +52,10 @@ final class LocallyPublishedVersionTracker {
   }
 
   /**
-   * Saves a proposal to disk if its files come from this member's live directory. For any other
-   * source, deletes a saved proposal with the same preceding version and manifest. Call this before
-   * proposing the version to the Raft log.
+   * Starts tracking a proposal, and saves it to disk, if its files come from this member's live
+   * directory. A proposal from any other source is not tracked, and cancels the tracking of an
+   * earlier proposal with the same preceding version and manifest. Call this before proposing the
+   * version to the Raft log.
    */
   void recordProposal(long precedingVersion, Hash manifest, ProposedFilesSource source)
       throws IOException {
@@ -128,8 +129,9 @@ final class LocallyPublishedVersionTracker {
     if (version.state() == State.BACK && live != version.number()) {
       FileSetVersion repair = findVersionPublishedLocallyOnTopOf(versions, version.number());
       if (repair
-          // This member could not roll back the failed version, and instead published a corrected
-          // version based on it. No local edit was undone, so no backup (conflict copy) is needed.
+          // The cluster rolled the version back, but this member could not. It published a
+          // corrected version on top of the failed one instead. Its local edits were therefore
+          // never undone and need no conflict copy.
           != null) {
         return repair.state() == State.PROVEN;
       }

@@ -82,15 +82,15 @@ final class ServiceReloader {
 
   /**
    * Reloads the service that reads the file set. If local edits prevent the reload, moves them to
-   * conflict copies and reloads again. This happens in two cases:
+   * conflict copies and reloads again. The edits are moved in two cases:
    *
    * <ul>
    *   <li>The edited files fail the check command.
-   *   <li>The first attempt to reload fails, although the version has worked before.
+   *   <li>The reload command fails on the first attempt, although the version has worked before.
    * </ul>
    *
-   * @param earlierAttemptFailed whether this call is a retry. A retry does not move edits after a
-   *     failed reload, because they may be an operator's repair.
+   * @param earlierAttemptFailed whether this call is a retry. The second case does not apply to a
+   *     retry, because an operator may have made the edits to fix the earlier failure
    */
   private void reloadServiceKeepingEditsIfPossible(
       FileSetVersion current, boolean earlierAttemptFailed)

@@ -1,12 +1,16 @@
 /**
  * Records file set versions in the Raft log and rolls them out to all members. Start with {@link
- * FileSetClusterService}. {@code FileSetVersionTable} holds the replicated versions, {@code
- * FileSetWorker} applies them on this host, and {@code FileSetRolloutPlanner} makes the leader's
- * rollout decisions.
+ * FileSetClusterService}.
  *
- * <p>Before it reloads its service, a member with unpublished edits runs the {@code check} command
- * on the installed version together with those edits. If a file changes during that check, the
- * check runs up to three times in total.
+ * <ul>
+ *   <li>{@code FileSetVersionTable} holds the replicated versions.
+ *   <li>{@code FileSetWorker} installs them on this host.
+ *   <li>{@code FileSetRolloutPlanner} makes the leader's rollout decisions.
+ * </ul>
+ *
+ * <p>A member with unpublished edits runs the {@code check} command again before it reloads its
+ * service. That check covers the installed version together with the edits. It is repeated if a
+ * file changes meanwhile, up to three runs in total.
  */
 @NullMarked
 package io.ssyncd.files.cluster;

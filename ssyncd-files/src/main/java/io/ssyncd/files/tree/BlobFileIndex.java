@@ -189,8 +189,9 @@ final class BlobFileIndex {
    * Removes all unreferenced blobs from the index, and returns the blob files to pass to {@link
    * #compact}.
    *
-   * <p>Blob files that were not indexed yet are added to the index, but are not returned until the
-   * next call. Their blobs may be in use, but too new to appear in {@code referenced}.
+   * <p>This method also indexes any new blob files, but returns them only from the next call on.
+   * Their blobs may be in use although they are too new to appear in {@code referenced}, so
+   * compacting them now would be unsafe.
    */
   synchronized List<Path> pruneIndexAndListFilesToCompact(Collection<Hash> referenced)
       throws IOException {

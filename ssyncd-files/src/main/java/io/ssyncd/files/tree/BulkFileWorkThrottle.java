@@ -8,9 +8,13 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Throttles threads that process many files, so that session replication gets the CPU and the disk
- * first. There is no delay while no sessions are replicated or a CPU is idle. A lower thread
- * priority is unsuitable: the {@code reload} command would inherit it, and on a busy host the
- * thread would delay every garbage collection. Thread-safe.
+ * first. The threads are not delayed while no sessions are being replicated or while a CPU is idle.
+ *
+ * <p>Lowering the threads' priority instead would have two drawbacks. The {@code reload} command
+ * would inherit the low priority. On a busy host, a low-priority thread would also delay every JVM
+ * garbage collection.
+ *
+ * <p>Thread-safe.
  */
 final class BulkFileWorkThrottle {
   private static final long MIN_WORK_NANOS = 200_000;

@@ -220,9 +220,10 @@ final class ConflictCopies {
       if (!each.hasCopy()
           && version >= each.previousVersion()
           && each.undoneOwnerAndMode().equals(RevertedLocalChanges.describeOwnerAndMode(entry))) {
-        // An installation undid a local deletion, owner change or mode change, and this index entry
-        // reports that. The rolled-out version now contains the change. Keep the entry until the
-        // live file has the change too, because publishing that file could undo it again.
+        // This conflict report says that an installation undid a local deletion, owner change or
+        // mode change. The rolled-out version now contains that change. Clear the report only once
+        // the live file has the change too. Until then, publishing the live file could undo the
+        // change again.
         if (each.undoneOwnerAndMode().equals(describeOwnerAndMode(root.resolve(each.path())))) {
           redone.add(each);
         } else {

@@ -323,8 +323,8 @@ public final class DiskFileSetTree implements LocalTree {
   public boolean installVersion(
       long version, Manifest next, OverwrittenLocalEdit.Cause cause, boolean preserveBase)
       throws IOException {
-    // If this installation discards local edits, do not reuse the last directory scan. A fresh scan
-    // also finds the edits that inotify missed, so that they are backed up first.
+    // Scan the directory again if this installation discards local edits. The last scan may lack
+    // edits that inotify missed, and those would be lost without a conflict copy.
     FileSetScanResult last =
         version <= liveVersion()
                 || !cause.mergesNonConflictingLocalEdits()
@@ -374,8 +374,9 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   /**
-   * Runs the check command on the installed version together with the local edits, because the
-   * service will read both. Even without a check command, throws if a file is partly written.
+   * Runs the check command on the files that the service will read at a reload: the installed
+   * version plus the local edits. Throws if a file is only partly written, even if no check command
+   * is configured.
    */
   private void runCheckCommandOnLocalEdits() throws IOException, FileSetRefusedException {
     try {

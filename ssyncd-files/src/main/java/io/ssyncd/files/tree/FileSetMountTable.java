@@ -38,9 +38,9 @@ final class FileSetMountTable {
   }
 
   /**
-   * Returns, for each mount at or above a directory, which directory of the source file system is
-   * mounted there. This is the "root" field of mountinfo, which is {@code /} if the entire file
-   * system is mounted.
+   * Returns the "root" field of mountinfo for each mount at or above a directory. That field names
+   * the part of the file system that is mounted: {@code /} for the entire file system, or a
+   * subdirectory for a bind mount of that subdirectory.
    *
    * @param directory a path without symbolic links
    */

@@ -125,9 +125,9 @@ final class FileSetScanResult {
   /**
    * Clears the error that blocks publishing because a directory has the sticky bit.
    *
-   * <p>Call this if the scan is used for the check command and not for publishing. That command is
-   * not affected by the sticky bit. Failing the check would needlessly discard the local edits
-   * without removing the bit.
+   * <p>Call this if the scan is used only for the check command, which the sticky bit does not
+   * affect. Otherwise the error would fail the check, and a failed check discards the local edits.
+   * That would not even remove the sticky bit.
    */
   void ignoreStickyBitOnDirectories() {
     stickyBitError = null;

@@ -130,9 +130,9 @@ final class FileSetScanner {
       if (excludes.isExcluded(path)) {
         boolean unused = named && scanResult.ignored.add(path);
         if (excludes.isExcludedOnlyAsVimTempFile(path) && existsAndIsNotEmptyFile(file)) {
-          // The file is named 4913, like the empty file that vim creates to test write access. This
-          // file has content, so a user created it. Report that it cannot be published, because
-          // members that run ssyncd 1.0.0 ignore that name.
+          // vim tests write access by creating an empty file named 4913, so that name is excluded.
+          // This file has content and therefore belongs to a user. Report it as unpublishable: it
+          // cannot be replicated, because members that run ssyncd 1.0.0 ignore that name.
           scanResult.addPathWithUnsupportedName(path, Cause.RESERVED);
         }
       } else if (!named) {
@@ -289,8 +289,9 @@ final class FileSetScanner {
       FileSetScanResult scanResult)
       throws IOException, FileSetRefusedException {
     if (stat.size() > FileSetContentRules.MAX_FILE_BYTES && NativeFiles.isBeingWritten(file)) {
-      // The file exceeds the size limit but is still being written, for example a log file. Leave
-      // it out, so that the other files can still be published.
+      // The file exceeds the size limit, which normally blocks publishing. Because it is still
+      // being written (a log file, for example), leave out just this file and let the others be
+      // published.
       scanResult.unsupported.add(path);
       scanResult.withheld.put(path, Cause.OPEN);
       return;

@@ -62,9 +62,10 @@ final class FileSetVersionMarkerStore {
   }
 
   /**
-   * Returns a value that identifies the mount containing the file set's directory, or null if the
-   * directory is missing. The value includes the mounted source directories, because a bind mount
-   * can change while the device number stays the same.
+   * Returns an ID of the mount that contains the file set's directory, or null if the directory is
+   * missing. The ID consists of the device number and the source directories of the enclosing
+   * mounts. The device number alone would not reveal that a bind mount now points to another
+   * directory on the same device.
    */
   private @Nullable Object currentMountId() throws IOException {
     try {

@@ -165,9 +165,9 @@ final class FileSetWatcher implements Closeable {
 
   /**
    * Processes the pending inotify events while a directory scan is running. Unlike {@link
-   * #processEvents}, this method never resets the timer that limits how long changing files may
-   * delay publishing. The timer must keep running, because the scan may still find a file that is
-   * open for writing.
+   * #processEvents}, this method never stops the timer for the maximum publishing delay. The scan
+   * may still find a file that is open for writing, and that timer limits how long such a file
+   * delays publishing.
    */
   void processEventsDuringScan() {
     if (drainEvents()) {
@@ -245,8 +245,8 @@ final class FileSetWatcher implements Closeable {
           any |= recordChange(((Path) key.watchable()).resolve((Path) event.context()));
         }
       }
-      // reset() returns false if the watched directory was deleted. The deletion counts as a
-      // change, unless this watcher had already stopped watching that directory.
+      // reset() returns false if the watched directory was deleted. Count the deletion as a change
+      // only if the directory was still in the set of watched directories.
       if (!key.reset()) {
         any |= keys.remove(key);
       }
@@ -278,8 +278,8 @@ final class FileSetWatcher implements Closeable {
     processEvents();
     scanBeganQuiet = hasQuietPeriodElapsed();
     debouncer.onScanStart(scanBeganQuiet);
-    // If this scan skips files that are still changing, leave the directory marked as changed, so
-    // that it is scanned again once those files stop changing.
+    // While files keep changing, the scan leaves them out of publishing. Keep the "changed" flag
+    // set in that case, so that another scan picks them up once they stop changing.
     changed = debouncer.isContinuouslyChanging() && !scanBeganQuiet;
     unstablePathChanged = false;
     scannedNanos = nanoClock.getAsLong();

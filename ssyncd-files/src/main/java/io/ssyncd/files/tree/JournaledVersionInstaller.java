@@ -115,8 +115,9 @@ final class JournaledVersionInstaller {
       if (installed.version() == 0) {
         cause = Cause.FIRST_VERSION;
       } else if (unfinished != null) {
-        // An earlier installation was interrupted. Do not merge local edits into the new version,
-        // because the partly installed files would be mistaken for such edits.
+        // An interrupted installation has left some of its files in the directory, where they look
+        // like local edits. Do not merge local edits this time, because those files would be merged
+        // into the new version too.
         cause = Cause.INTERRUPTED;
       } else if (isLiveDirectoryMissingMostFiles(installed, live)) {
         cause = Cause.EMPTIED;
@@ -240,9 +241,9 @@ final class JournaledVersionInstaller {
       LocalEditBackupPlan plan, LiveDirectoryUpdate.ComparedManifests trees, FileSetScanResult live)
       throws IOException {
     long installedVersion = trees.base().version();
-    // Local edits are normally found by comparing the directory with the installed version. If this
-    // member published the file set's first version, no version is installed yet. In that case
-    // compare with the incoming version, which was made from this directory.
+    // Choose the version against which local edits are detected, which is normally the installed
+    // version. If this member published the file set's first version, none is installed yet. Use
+    // the incoming version then, because it was made from this directory.
     boolean authored = installedVersion == 0 && plan.backUpUneditedFiles();
     Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
     Map<String, TreeEntry> merged = trees.merged().byPath();
@@ -271,9 +272,10 @@ final class JournaledVersionInstaller {
     if (plan.version() > installedVersion) {
       Map<String, String> remote =
           RevertedLocalChanges.findRevertedChanges(base, trees.incoming().byPath(), merged);
-      // The map "remote" holds the incoming deletions, owner changes and mode changes that local
-      // edits have overridden. They are reported as conflicts below. Omit files that were also
-      // deleted and then recreated locally, because the new file is newer than the deletion.
+      // "remote" holds the incoming deletions, owner changes and mode changes that lost against
+      // local edits. Report them as conflicts, except for files that a user also deleted locally
+      // and then created again. Such a file is newer than the deletion, so it does not conflict
+      // with it.
       remote.keySet().removeIf(history::wasDeleted);
       conflictCopies.recordUndoneDeletionsAndMetadataChanges(
           remote, Cause.EDITED_HERE, installedVersion, plan.version());
@@ -282,9 +284,9 @@ final class JournaledVersionInstaller {
   }
 
   /**
-   * Saves the files that a rolled-back version had changed as conflict copies. The contents are
-   * read from the blob store. A change is skipped if the live directory still has it, or if it is
-   * already saved.
+   * Creates a conflict copy of each file that a rolled-back version had changed, so that the
+   * rollback does not lose those edits. The contents come from the blob store. Skips a change that
+   * the live directory still has, or that already has a conflict copy.
    */
   void saveRolledBackChangesAsConflictCopies(
       long version, Manifest rolledBackManifest, Manifest manifestBeforeChanges)
@@ -333,9 +335,9 @@ final class JournaledVersionInstaller {
   }
 
   /**
-   * Records a version as installed without copying files, because it was published from the live
-   * directory. Also truncates the files' modification times to milliseconds, as on the other
-   * members.
+   * Records a version as installed. No files need to be copied, because this member published the
+   * version from its live directory. Also truncates the files' modification times to milliseconds,
+   * so that they equal the times on the other members.
    */
   void markPublishedVersionAsInstalled(
       long version, Manifest publishedManifest, @Nullable FileSetScanResult recentScan)

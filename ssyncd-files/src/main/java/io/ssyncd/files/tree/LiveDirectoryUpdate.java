@@ -53,11 +53,11 @@ final class LiveDirectoryUpdate {
   private boolean savedConflictCopy;
 
   /**
-   * The manifests that a version switch compares.
+   * The file lists that are compared to install a version.
    *
    * @param base the previously installed version
-   * @param interruptedInstallTarget the target of an earlier switch that could not be completed, or
-   *     empty
+   * @param interruptedInstallTarget the version whose installation was interrupted earlier, or an
+   *     empty manifest if there is none
    * @param incoming the version to install
    * @param merged the incoming version plus the local edits that are kept
    */
@@ -141,8 +141,8 @@ final class LiveDirectoryUpdate {
 
   /**
    * Returns whether a path must be removed from the live directory because the target version lacks
-   * it. Exception: an update that keeps local edits also keeps paths that cannot be replicated,
-   * such as symbolic links that point outside the file set.
+   * it. If the update keeps local edits, it also keeps paths that no version can contain, such as
+   * symbolic links that point outside the file set.
    */
   private boolean mustBeRemoved(String path) {
     return !wanted.containsKey(path)
@@ -239,8 +239,9 @@ final class LiveDirectoryUpdate {
   private void installDirectory(TreeEntry entry) throws IOException {
     if (statOrNull(entry.path()) == null) {
       if (!wasSubtreeUpToDateWhenScanned(
-          // Create the missing directory, unless the last scan found it complete and up to date. In
-          // that case a user has just deleted it, and the deletion is kept as a local edit.
+          // The directory is missing. If the last scan still found it complete and up to date, a
+          // user has just deleted it, so keep that deletion as a local edit. Otherwise create the
+          // directory.
           entry)) {
         installNewDirectory(entry);
       }
@@ -305,9 +306,9 @@ final class LiveDirectoryUpdate {
     }
     FileStat current = statOrNull(path);
     String source = version + "/" + path;
-    // Create the replacement file now if the staged file is missing or unusable. It is missing if
-    // the live file was up to date during staging. It is unusable if the merge kept a local change
-    // of owner or mode, which the staged file lacks.
+    // Create the replacement file now if the staged file cannot be used. There are two cases: the
+    // file was not staged because the live file was up to date at that time, or the staged file
+    // lacks a local change of owner or mode that the merge has kept.
     if (!staged.isStaged(path) || !entry.equalsIgnoringTime(sent)) {
       staged.createEntryAtTemporaryPath(entry);
       source = StagedTree.SINGLE_ENTRY_NAME;
@@ -368,8 +369,9 @@ final class LiveDirectoryUpdate {
 
   /**
    * Returns the cause to record for a conflict copy (the backup of an overwritten file). Normally
-   * this is the reason why the version is being installed. During a rollback, a file that a user
-   * edited after the failed version was installed gets the cause {@code CONFLICT} instead.
+   * this is the cause of the installation. A rollback is an exception if a user edited the file
+   * after the failed version was installed. That edit was not part of the failed version, so its
+   * cause is {@code CONFLICT}.
    */
   private Cause chooseConflictCopyCause(@Nullable TreeEntry found) {
     return plan.cause() == Cause.ROLLED_BACK

@@ -103,8 +103,9 @@ final class LocalEditDebouncer {
   }
 
   /**
-   * Returns the time until the directory must be scanned even if no inotify event arrives. Files
-   * that keep changing need such polling, because no event reports that a file was closed.
+   * Returns the time until the directory must be scanned even if no inotify event arrives. Such
+   * scans are needed while files keep changing. Publishing waits for those files to be closed, and
+   * the watcher receives no event when that happens.
    */
   long nanosUntilScanDue(long now) {
     if (holding) {
@@ -150,8 +151,9 @@ final class LocalEditDebouncer {
    * Returns whether a service reload or a manual publish ({@code ssyncdctl files write}) may stop
    * waiting for a path that keeps changing.
    *
-   * <p>The wait has a fixed limit that does not depend on the {@code settle} setting. Otherwise a
-   * reload could exceed the leader's timeout, and the leader would roll the version back.
+   * <p>These operations wait at most {@link #MIN_HOLD_LIMIT}, regardless of the {@code settle}
+   * setting. A long {@code settle} time could otherwise delay a reload beyond the leader's timeout,
+   * and the leader would roll the version back.
    */
   boolean canReloadOrManualPublishIgnoreChangesTo(String path) {
     return canPublishWithoutChangingPath(path)
@@ -181,8 +183,9 @@ final class LocalEditDebouncer {
   }
 
   /**
-   * Returns the published paths that were deleted so recently that a program may be about to create
-   * them again. Their deletion must not be published yet.
+   * Returns the published paths that have just been deleted locally while files keep changing.
+   * These deletions must not be published yet, because a program may be about to create the files
+   * again.
    */
   Set<String> recentlyDeletedPaths(FileSetScanResult scanResult, Manifest publishedManifest) {
     Set<String> deleted = new HashSet<>();

@@ -17,9 +17,9 @@ import java.util.TreeMap;
 
 /**
  * The file list that this member would publish from its live directory. Some paths cannot be
- * published at present, such as files that are still being written. Each such path, and everything
- * below it, is listed as it is in the installed version, so that it counts neither as an edit nor
- * as a deletion.
+ * published at present, such as files that are still being written. For such a path and everything
+ * below it, the list contains the installed version's entries instead of the local ones. The path
+ * then counts neither as edited nor as deleted.
  */
 final class PublishableTree {
   private final FileSetScanResult scan;

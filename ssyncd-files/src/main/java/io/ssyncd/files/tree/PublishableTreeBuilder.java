@@ -165,8 +165,9 @@ final class PublishableTreeBuilder {
   /**
    * Copies all scanned files into the blob store, including those that cannot be published.
    *
-   * @return a manifest of the files that the service would read at a reload. An unpublishable file
-   *     that changed after the scan is listed with its last published state
+   * @return a manifest of the files that the service would read at a reload. If an unpublishable
+   *     file has changed since the scan, the manifest contains the installed version's file
+   *     instead, or omits the path if that version has no such file
    */
   Manifest storeAllFilesIncludingUnpublishable(
       PublishableTree scannedTree,

@@ -56,13 +56,13 @@ final class ReplacedFileLateWriteGuard {
   }
 
   /**
-   * Deletes the old file that an installation has just replaced or removed. First backs the file up
-   * as a conflict copy if it was modified after {@code statJustBeforeReplacement} was read.
+   * Deletes the old file that an installation has just replaced or removed. If a user wrote to the
+   * file after {@code statJustBeforeReplacement} was read, first saves the file as a conflict copy.
    *
-   * @param statJustBeforeReplacement the file's attributes just before it was replaced; null if the
-   *     file did not exist
-   * @param statFromScan the file's attributes in the directory scan that preceded the installation;
-   *     null if the file did not exist
+   * @param statJustBeforeReplacement the file's attributes just before it was replaced, used to
+   *     detect a late write; null if the file did not exist
+   * @param statFromScan the file's attributes in the scan before the installation, used to detect a
+   *     late change of owner or mode; null if the file did not exist
    */
   void discardReplacedFile(
       String path, @Nullable FileStat statJustBeforeReplacement, @Nullable FileStat statFromScan)
@@ -93,9 +93,9 @@ final class ReplacedFileLateWriteGuard {
   }
 
   /**
-   * Cleans up after a crash during an installation, which can leave a replaced file under its
-   * temporary name. Deletes that file, but first saves it as a conflict copy unless one of {@code
-   * versions} has the same content.
+   * Deletes a replaced file that a crash during an installation has left under its temporary name.
+   * First saves the file as a conflict copy, unless a version in {@code entriesOfKnownVersions} has
+   * the same content.
    */
   void cleanUpAfterCrash(List<Map<String, TreeEntry>> entriesOfKnownVersions) throws IOException {
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {

@@ -114,9 +114,9 @@ final class SecureDirectoryTree implements Closeable {
       throws IOException {
     writeObserver.beforeWrite("rename " + path);
     copyAclToStagedReplacement(root.resolve(path), metadataTree.root.resolve(stagedPath));
-    // Move the new file out of the staging directory, to the temporary name OUTGOING, before
-    // exchanging it with the old file. A direct exchange would leave the old file in the staging
-    // directory, where crash recovery would mistake it for the new file.
+    // First move the new file from the staging directory to the temporary name OUTGOING, and then
+    // exchange it with the old file. The exchange puts the old file where the new one was. If that
+    // were the staging directory, crash recovery would mistake the old file for the new one.
     SecureDirectoryStream<Path> metadataStream = metadataTree.levels.getLast().stream();
     metadataTree
         .openParent(stagedPath)
@@ -173,8 +173,8 @@ final class SecureDirectoryTree implements Closeable {
   }
 
   /**
-   * Removes from a directory all group and other permissions that the manifest entry {@code
-   * directory} does not grant.
+   * Removes from the directory at {@code path} all group and other permissions that {@code
+   * manifestEntry} does not grant.
    *
    * @return whether the directory has an ACL
    */

@@ -244,10 +244,10 @@ final class StagedTree {
   }
 
   /**
-   * Makes the files that are excluded from replication visible to the check command, which runs on
-   * the staging directory. Each such file gets a symbolic link there. The links point into the
-   * staging directory's {@code .ssyncd} subdirectory, where the live directory is bind-mounted
-   * during the check.
+   * Makes the files that are excluded from replication visible to the check command. The command
+   * runs on the staging directory, which lacks those files. During the check, the live directory is
+   * bind-mounted on the staging directory's {@code .ssyncd} subdirectory. This method creates a
+   * symbolic link into that subdirectory for each excluded file.
    */
   private void exposeExcludedFilesToCheckCommand(Set<String> excludedPaths) throws IOException {
     if (excludedPaths.isEmpty()) {
@@ -270,9 +270,9 @@ final class StagedTree {
   }
 
   private static void delete(Path staged) throws IOException {
-    // Delete the .ssyncd subdirectory first, and not recursively, because the live directory is
-    // bind-mounted on it while the check command runs. If the mount still exists, this call fails
-    // before the recursive deletion can reach live files.
+    // The live directory is bind-mounted on the .ssyncd subdirectory while the check command runs.
+    // Delete that subdirectory first, without recursion. If the mount still exists, this call
+    // fails, so the recursive deletion below can never reach live files.
     Files.deleteIfExists(staged.resolve(FileSetContentRules.METADATA_DIRECTORY));
     deleteAll(staged);
   }

@@ -7,10 +7,10 @@ import org.jspecify.annotations.Nullable;
  * the farm name.
  *
  * @param action the raw action byte, 0 to 255
- * @param key the key read as a C string, including adjacent memory if it has no NUL; null if its
- *     length was 0
+ * @param key the session key, or null if its length was 0. Pound reads the key as a C string, so a
+ *     key without a terminating NUL also includes the bytes that follow it in memory
  * @param hasContent whether the content field was non-empty; Pound only logs the content
- * @param lastAccess Unix seconds
+ * @param lastAccess the time of the last access, in Unix seconds
  */
 @SuppressWarnings("ArrayRecordComponent")
 record PoundRequestFrame(

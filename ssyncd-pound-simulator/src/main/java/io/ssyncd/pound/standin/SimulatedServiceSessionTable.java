@@ -105,8 +105,9 @@ final class SimulatedServiceSessionTable {
   }
 
   /**
-   * Refreshes or creates a session for a key in a response from the Emergency backend. Responses of
-   * COOKIE and HEADER services can carry such a key.
+   * Simulates a response from the Emergency backend, which Pound uses when all other backends are
+   * down. In a COOKIE or HEADER service, a response can carry a session key. This method refreshes
+   * that key's session, or creates it on the Emergency backend.
    */
   synchronized void simulateEmergencyBackendResponseWithKey(byte[] responseKey) {
     if (config.emergency() == null) {

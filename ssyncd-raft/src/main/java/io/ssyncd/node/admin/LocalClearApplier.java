@@ -94,8 +94,8 @@ public final class LocalClearApplier implements TableListener {
 
   /**
    * Returns whether this member can tell new {@code clear} commands from those replayed from the
-   * log, which requires one Raft read barrier after startup. Only then does a new command delete
-   * records from the local kernel.
+   * log. It can once the first read barrier after startup has succeeded. Until then, no command
+   * deletes records from the local kernel.
    */
   public boolean canDistinguishNewFromReplayedClears() {
     return startupBarrierIndex != Long.MAX_VALUE;

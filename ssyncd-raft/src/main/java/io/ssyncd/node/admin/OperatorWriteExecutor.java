@@ -142,9 +142,10 @@ public final class OperatorWriteExecutor {
   }
 
   /**
-   * Returns whether the replicated state has records for the given farm, table or map. Records of
-   * another kind count too if one of the {@code targets} restores them by converting them to its
-   * own kind.
+   * Returns whether the replicated state has records for the given farm, table or map. Also returns
+   * true if it has records of another kind that one of the destinations converts and restores.
+   *
+   * @param targets the destinations that the operator's request writes to
    */
   private boolean hasReplicatedRecords(Scope scope, List<LocalFeed> targets) {
     return table.counts().keySet().stream()

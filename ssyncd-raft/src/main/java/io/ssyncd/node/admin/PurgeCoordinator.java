@@ -51,9 +51,9 @@ public final class PurgeCoordinator {
   private static final int PADDING_BYTES = 96 * 1024;
 
   /**
-   * The number of extra padding entries that a purge appends after it has filled a log segment. A
-   * segment can grow slightly beyond its configured size, so filling it is not enough to start a
-   * new one.
+   * The number of padding entries that a purge appends beyond those that fill one log segment. The
+   * padding must start a new segment, so that the old one can be deleted. Filling the segment is
+   * not enough, because it can grow slightly beyond its configured size.
    */
   private static final int EXTRA_PADDING_ENTRIES = 3;
 
@@ -100,8 +100,9 @@ public final class PurgeCoordinator {
       if (dryRun) {
         return new PurgeReport(counts, 0, List.of(), List.of(), List.of());
       }
-      // Commit the time of the purge before the deletions. In the opposite order, a retry after a
-      // failure would find no matching records and so would never store the time.
+      // Commit the time of the purge first. That time stops leftover local copies of the records
+      // from being replicated again. If the deletions came first and the purge then failed, a retry
+      // would find no matching records and would never store the time.
       commitPurgeTimeForEachFarmOrTable(found);
       long end = commitDeletionsAndForceNewLogSegment(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);

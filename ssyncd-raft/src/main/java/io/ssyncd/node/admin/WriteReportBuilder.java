@@ -68,8 +68,9 @@ final class WriteReportBuilder {
    * Checks whether the local replica can be written to Pound or the kernel.
    *
    * <ul>
-   *   <li>If it is empty, adds an error to the report and returns false.
-   *   <li>If it is older than before the daemon restarted, adds an error but returns true.
+   *   <li>If the replica is empty, adds an error to the report and returns false.
+   *   <li>If the replica lacks log entries that it had applied before the daemon restarted, adds an
+   *       error but returns true.
    * </ul>
    *
    * <p>Both can happen after a start without a quorum, because the member can then load only its

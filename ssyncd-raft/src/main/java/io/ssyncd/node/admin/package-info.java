@@ -2,6 +2,8 @@
  * Implements operator requests: writes, commands, clears, purges, snapshots and imports. Internal
  * API. Start with {@link OperatorCommandExecutor}.
  *
+ * <h2>Snapshot restore</h2>
+ *
  * <p>A snapshot restore takes effect when its last log entry is applied. The leader then acts as if
  * newly elected: it writes the restored state to Pound and the kernel before it resumes replicating
  * their changes. Applying that last entry blocks other entries for about 1 s per two million
@@ -11,6 +13,8 @@
  * <p>{@code ssyncdctl} reads and writes snapshot files with the operator's permissions and
  * transfers them over the control socket. The operator can force the restore of a file from another
  * cluster, but not of a file that is damaged or has a newer format.
+ *
+ * <h2>Clear and purge</h2>
  *
  * <p>The cluster stores the time of each {@code clear} or {@code purge} command. Local records that
  * were last used before that time are not replicated, so deleted records do not come back. ssyncd

@@ -37,8 +37,9 @@ public final class LeaderClockOffset {
   static final Duration MIN_CORRECTION = Duration.ofMillis(5);
 
   /**
-   * How long a precise clock offset measurement is preferred over newer, less precise measurements.
-   * Clocks drift apart by only about 3 ms in this time, which is too little to need a correction.
+   * The maximum age up to which the current offset estimate is kept although newer, less precise
+   * measurements arrive. Clocks drift apart by only about 3 ms in this time, which is too little to
+   * need a correction.
    */
   static final Duration ESTIMATE_RETENTION = Duration.ofMinutes(1);
 
@@ -114,8 +115,8 @@ public final class LeaderClockOffset {
    * Updates the estimated offset to the leader's clock.
    *
    * @param wallMinusMonotonicMs how far this host's wall clock is ahead of its monotonic clock. The
-   *     caller measures this once, because a thread pause between two measurements would look like
-   *     a clock offset.
+   *     whole update uses this one measurement, because a thread pause between two measurements
+   *     would look like a clock offset.
    */
   private void update(
       List<ClusterMemberView.MemberInfo> members, String self, long wallMinusMonotonicMs) {
@@ -175,10 +176,11 @@ public final class LeaderClockOffset {
   }
 
   /**
-   * Returns whether a new clock offset measurement should be ignored, because it agrees with the
-   * current, recent estimate but has a larger error. Otherwise every change in a busy member's
-   * round-trip time would change the offset, and each new offset rewrites the timestamps of the
-   * kernel entries.
+   * Returns whether a new clock offset measurement should be ignored. It is ignored if the current
+   * estimate is recent, agrees with the measurement, and has a smaller error.
+   *
+   * <p>Without this filter, the offset would change whenever a busy member's round-trip time
+   * changes. Each new offset rewrites the timestamps of the kernel entries.
    */
   private boolean isLessPreciseThanCurrentEstimate(ClockOffset offset, long measuredOffsetMs) {
     long maxDifferenceMs = error.plus(offset.error()).toMillis() + ROUNDING_ERROR_MS;

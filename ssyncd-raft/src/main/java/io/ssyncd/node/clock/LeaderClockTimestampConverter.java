@@ -56,9 +56,10 @@ public final class LeaderClockTimestampConverter {
   }
 
   /**
-   * Returns whether the record timestamps need no conversion, because the previous leader's clock
-   * agrees with this host's clock. In that case, this method also stops tracking the offset to the
-   * previous leader's clock.
+   * Stops tracking the offset to the previous leader's clock if that clock agrees with this host's
+   * clock.
+   *
+   * @return true if the clocks agree, so that the record timestamps need no conversion
    */
   public boolean switchToLocalClockIfOldLeaderClockAgrees() {
     boolean same = clock.leaderClockAheadOfLocalMs() == 0;
@@ -69,8 +70,11 @@ public final class LeaderClockTimestampConverter {
   }
 
   /**
-   * Starts the timestamp conversion unless it is running. The future completes on the node thread
-   * when the records are committed or the term ends.
+   * Starts converting the timestamps of all replicated kernel records to this host's clock, unless
+   * a conversion is already running.
+   *
+   * @return a future that completes on the node thread when the converted records are committed or
+   *     the term ends
    */
   public CompletableFuture<Void> startConvertingTimestampsToLocalClock() {
     CompletableFuture<Void> done = currentRun;

@@ -67,8 +67,9 @@ public final class LocalTimeTableView implements TableView {
         clock.aheadOfClusterTimeMillis()
             + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
     long aheadOfLeaderMs = -aheadMs.getAsLong();
-    // The offset from cluster time is reported as zero whenever it is small. In that case, use the
-    // more precise offset from the leader's clock, unless that offset is large.
+    // There are two estimates of this host's clock offset: one from cluster time and one from the
+    // leader's clock. The first is reported as zero whenever it is small. Use the second in that
+    // case, because it is more precise, but only if it is small too.
     return aheadOfMedianMs == 0 && Math.abs(aheadOfLeaderMs) < HostClock.LEAST_JUMP.toMillis()
         ? aheadOfLeaderMs
         : aheadOfMedianMs;

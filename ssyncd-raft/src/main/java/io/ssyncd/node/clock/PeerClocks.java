@@ -37,8 +37,9 @@ final class PeerClocks {
    * Updates the cluster time, which is the median of all members' clocks. Call several times a
    * second.
    *
-   * @param members the members with their clock offsets; the list must have been obtained after the
-   *     previous call
+   * @param members the members with their clock offsets. The list must be newer than the previous
+   *     call, or its offsets could predate a step of this host's clock that this call does not
+   *     detect.
    */
   void update(List<LogMember> members, String self) {
     OptionalLong own = clock.aheadOfSteadyMillis();

@@ -232,8 +232,9 @@ final class ReplicaComparison {
   }
 
   /**
-   * Sends a request to a member and returns the response payload. Retries while the member has not
-   * yet applied the log entry at which the states are compared.
+   * Sends a request to a member and returns the response payload. Both members' states are compared
+   * at one log entry. If the member has not applied that entry yet, the request is retried until
+   * {@link #CATCH_UP_TIMEOUT} expires.
    */
   private DataInputStream sendWithRetry(String member, DiffRequest diffRequest)
       throws IOException, LogUnavailableException, InterruptedException {

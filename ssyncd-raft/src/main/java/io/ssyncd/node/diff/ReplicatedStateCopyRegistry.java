@@ -11,9 +11,12 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds up to {@value #MAX_COMPARISONS} frozen copies of the replicated state for comparisons, each
- * until one minute after its last use. A copy needs about 10 MB of references per million records,
- * and keeps deleted records in memory. Thread-safe.
+ * Holds frozen copies of the replicated state, so that two members can compare their records at the
+ * same log index. There are at most {@value #MAX_COMPARISONS} copies, and each is released one
+ * minute after its last use.
+ *
+ * <p>A copy needs about 10 MB of references per million records, and keeps deleted records in
+ * memory. Thread-safe.
  */
 final class ReplicatedStateCopyRegistry implements TableListener {
   /** The maximum number of comparisons in which a member takes part at once. */

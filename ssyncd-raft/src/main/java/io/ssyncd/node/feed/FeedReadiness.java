@@ -47,8 +47,9 @@ public final class FeedReadiness {
   private boolean failed;
 
   /**
-   * The number of failed writes that are blamed on a host problem, such as a missing nftables map.
-   * It is set to the total number of failed writes whenever such a problem is reported.
+   * The total number of failed writes at the last time that a host problem, such as a missing
+   * nftables map, was reported. Those failures are attributed to that problem. Any later failure
+   * has an unknown cause.
    */
   private long explainedFailures;
 
@@ -173,9 +174,13 @@ public final class FeedReadiness {
 
   /**
    * Returns the failover readiness if the proxy is stopped on purpose, or null if the proxy should
-   * be running. A proxy is stopped on purpose if its farm is not configured on this host, or if it
-   * is started only when the host becomes leader. No setting declares the second case, so it is
-   * assumed if the proxy has never run while this member was a follower.
+   * be running. A proxy is stopped on purpose in two cases:
+   *
+   * <ul>
+   *   <li>Its farm is not configured on this host.
+   *   <li>It is started only when the host becomes leader. No setting declares this, so ssyncd
+   *       assumes it if the proxy has never run while this member was a follower.
+   * </ul>
    */
   private @Nullable Readiness readinessIfProxyIsStoppedOnPurpose(RoleAndSettings roleAndSettings) {
     if (!roleAndSettings.configured() && !everConnected) {
@@ -220,9 +225,9 @@ public final class FeedReadiness {
     SinkHealth health = local.health();
     if (health.state() == SinkState.FAILED && !local.backlog().isWriting()) {
       String reason = "the last write to Pound or the kernel failed and will be retried";
-      // If all failed writes were caused by a host problem that has since been fixed, the retry
-      // should succeed. Report "catching up" in that case, so that a planned handover waits instead
-      // of being refused.
+      // Report "catching up" if a host problem that has since been fixed caused all failed writes.
+      // The retry should then succeed, and this state makes a planned handover wait for it. "Not
+      // ready" would get the handover refused.
       return health.status().failures() <= explainedFailures
           ? Readiness.catchingUp(reason, 0, Duration.ZERO)
           : Readiness.notReady(reason);

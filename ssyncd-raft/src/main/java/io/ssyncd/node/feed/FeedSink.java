@@ -74,9 +74,9 @@ public final class FeedSink {
   }
 
   /**
-   * Returns the farms, tables or maps whose local records another program has removed, as a
-   * firewall reload does with kernel tables. If there are any, all records count as unwritten
-   * again.
+   * Returns the farms, tables or maps whose local records another program has removed. For example,
+   * a firewall reload empties kernel tables. If the result is not empty, this method also adds all
+   * records to the backlog of records to write.
    */
   Set<Scope> pollScopesFlushedByOtherPrograms() {
     Set<Scope> emptied = endpoint.queryOrFallback(end -> end.sink().emptied(), Set.of());

@@ -128,8 +128,9 @@ public final class FeedWriter {
     if (!order.fence().holds()) {
       throw new FencedException(feed + ": no records were written because " + order.fence().why());
     }
-    // Leave the count of unwritten records unchanged for a dry run, and for an operator's write of
-    // only some farms or tables. Neither brings all records up to date.
+    // A dry run, or an operator's write of only some farms or tables, does not bring all records up
+    // to date. Such a write therefore bypasses the backlog, which counts the records that remain to
+    // be written.
     if (order.dryRun() || !(order.routine() || order.scopes().isEmpty())) {
       return List.copyOf(end.sink().write(order));
     }

@@ -83,8 +83,8 @@ public final class FollowerTrafficDetector {
 
   private TrafficSample takeSample(LocalFeed localFeed) {
     // A follower that can forward sessions to the leader keeps writing to Pound while clients use
-    // it. Those writes cause session events too, so such a follower counts only the events that
-    // clients cause.
+    // it. Those writes cause session events too, which would look like traffic. On such a follower,
+    // count only the events that clients cause.
     boolean standby = localFeed.standbyForwardingSwitch().canForwardToLeader();
     long events =
         standby

@@ -77,10 +77,11 @@ final class ForwardedRecordWriter {
   }
 
   /**
-   * Returns the number of forwarded records that are not yet written to Pound or the kernel. This
-   * number counts against the leader's readiness. It is reported as 0 while writes are throttled,
-   * because sessions from health checks keep arriving then, and a healthy leader would appear to be
-   * catching up forever.
+   * Returns the number of forwarded records that are not yet written to Pound or the kernel. A
+   * lasting backlog makes the leader report that it is catching up.
+   *
+   * <p>Returns 0 while writes are throttled. Sessions from health checks keep arriving then, so a
+   * healthy leader would otherwise appear to be catching up forever.
    */
   private long countUnwrittenRecords() {
     return leaderTerm.hasEnded() || pollScheduled ? 0 : pending.size() + recordsInFlight;
@@ -136,8 +137,9 @@ final class ForwardedRecordWriter {
 
   /**
    * Returns whether the next write of forwarded sessions must wait because the proxy is busy.
-   * Waiting loses nothing, because the sessions are already committed and stay queued. Returns
-   * false if the queue is full.
+   * Waiting loses nothing, because the sessions are already committed and stay queued. A full queue
+   * is never throttled, because the leader rejects further forwarded records until some are
+   * written.
    */
   private boolean isThrottled() {
     return local.feed().kind().isProxy()

@@ -3,18 +3,20 @@ package io.ssyncd.node.feed;
 import java.time.Duration;
 
 /**
- * Limits how often the leader writes forwarded sessions to its Pound while that Pound is busy.
+ * Limits how often the leader writes forwarded sessions to its Pound while clients keep that Pound
+ * busy. Each write makes Pound send its whole session table, and doing that repeatedly under load
+ * has crashed Pound.
  *
  * <p>The limit applies only while the VIP's location is unknown. Standbys then cannot tell health
- * checks from clients, so they forward sessions continuously. Each write makes Pound send its whole
- * session table, and doing that repeatedly under load has crashed Pound.
+ * checks from clients, so they forward sessions continuously.
  *
  * <p>Not thread-safe.
  */
 final class ForwardedSessionWriteThrottle {
   /**
-   * The length of one write window, during which forwarded sessions may be written to a busy Pound.
-   * The window is long enough for all sessions that are forwarded during a handover.
+   * Forwarded sessions are written to a busy Pound only during short time windows. This is the
+   * length of one window. It is long enough to write all sessions that are forwarded during a
+   * handover.
    */
   static final Duration WINDOW = Duration.ofSeconds(10);
 

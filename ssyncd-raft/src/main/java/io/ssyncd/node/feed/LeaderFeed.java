@@ -84,8 +84,8 @@ public final class LeaderFeed {
    * @param table the replicated state, with timestamps not converted to this host's clock
    * @param rebase converts the timestamps of kernel records to this host's clock; shared by all
    *     farms and record kinds in this term
-   * @param onPhaseChange called on the node thread after a phase change that may let the leader
-   *     move to its next state
+   * @param onPhaseChange called on the node thread after a change of the {@link PromotionPhase}
+   *     that may let the leader's promotion advance
    */
   public LeaderFeed(
       LocalFeed local,
@@ -225,8 +225,8 @@ public final class LeaderFeed {
   }
 
   /**
-   * Starts replicating local changes, unless that is already running or the replicated records have
-   * not been written to Pound or the kernel yet.
+   * Starts replicating local changes once the replicated records have been written to Pound or the
+   * kernel. Does nothing before that, or if replication is already running.
    */
   void startIngest() {
     if (phase != PromotionPhase.WRITTEN
@@ -281,8 +281,9 @@ public final class LeaderFeed {
 
   /** Stops ingest and schedules a new write, because the restarted proxy has no sessions. */
   private void onProxyRestarted() {
-    // Restore the sessions even if replication of local changes is paused (phase WRITTEN).
-    // Otherwise replication would later resume from an empty proxy.
+    // Restore the sessions both while local changes are replicated (INGESTING) and while that
+    // replication is paused (WRITTEN). A paused replication would otherwise resume from an empty
+    // proxy.
     if (phase != PromotionPhase.INGESTING && phase != PromotionPhase.WRITTEN) {
       return;
     }

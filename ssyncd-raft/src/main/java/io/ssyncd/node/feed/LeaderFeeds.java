@@ -148,9 +148,9 @@ public final class LeaderFeeds {
   }
 
   /**
-   * Makes each source report its local records again if some were rejected because the cluster had
-   * reached its maximum record count. Does nothing until the count has fallen clearly below that
-   * maximum.
+   * Makes a source report its local records again if some were rejected because the cluster had
+   * reached its record limit. This happens only once the record count is below the low watermark;
+   * see {@link TableLimits#isRecordCountBelowLowWatermark}.
    */
   public void resyncIfRecordCountFellBelowLimit(TableLimits limits) {
     for (LeaderFeed feed : feeds.values()) {
@@ -170,7 +170,8 @@ public final class LeaderFeeds {
    * Commits the records that a member forwarded, if they are newer than the replicated records, and
    * then writes them to this host's Pound or kernel.
    *
-   * @return false if the sender must retry
+   * @return a future that completes with false if the sender must retry, for example because a
+   *     queue is full or the term has ended
    */
   public CompletableFuture<Boolean> commitAndWriteForwardedRecords(List<SessionRecord> records) {
     boolean full =

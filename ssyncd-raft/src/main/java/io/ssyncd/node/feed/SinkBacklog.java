@@ -24,9 +24,9 @@ final class SinkBacklog {
   private static final long KERNEL_RECORD_NANOS = 20_000;
 
   /**
-   * When the write time per record is estimated, a write counts as one sample for every this many
-   * records. A smaller write mostly measures fixed costs, so it counts only if it was faster per
-   * record than the current estimate.
+   * The number of written records that yield one sample for the estimated write time per record. A
+   * write of fewer records mostly measures fixed costs. It therefore yields a sample only if it was
+   * faster per record than the current estimate.
    */
   private static final long SAMPLE_RECORDS = 500;
 
@@ -37,16 +37,16 @@ final class SinkBacklog {
   private static final int SAMPLES = 5;
 
   /**
-   * A backlog of unwritten records counts as large if writing it would take longer than {@link
-   * Readiness#MAX_DELAY} times this factor. A large backlog lowers the failover readiness
-   * immediately, and a smaller one only after {@link #GRACE_PERIOD}.
+   * The multiple of {@link Readiness#MAX_DELAY} above which a backlog lowers the failover readiness
+   * immediately. The backlog is measured as the estimated time to write its records. A smaller
+   * backlog lowers the readiness only after {@link #GRACE_PERIOD}.
    */
   private static final int IMMEDIATE_REPORT_FACTOR = 2;
 
   /**
    * How long a moderate backlog of unwritten records must persist before it lowers this member's
    * failover readiness, so that one slow write raises no alarm. A backlog is moderate if writing it
-   * would take only slightly longer than {@link Readiness#MAX_DELAY}.
+   * would take between 1 and {@link #IMMEDIATE_REPORT_FACTOR} times {@link Readiness#MAX_DELAY}.
    */
   private static final Duration GRACE_PERIOD = Duration.ofSeconds(2);
 
@@ -81,11 +81,12 @@ final class SinkBacklog {
   private @Nullable Long excessSinceNanos;
 
   /**
-   * The counter values at the start of a write to Pound or the kernel. If the write succeeds, the
-   * changes and losses counted here need no further write.
+   * The counter values at the start of a write to Pound or the kernel. A successful write covers
+   * everything that these values count. Only later changes remain in the backlog.
    *
    * @param recordChangeCount the number of changes to the replicated records so far
-   * @param contentLossCount how many times Pound or the kernel has lost all its records so far
+   * @param contentLossCount how many times Pound or the kernel has lost all its records so far, for
+   *     example in a restart
    */
   record CountersAtWriteStart(long recordChangeCount, long contentLossCount, long startNanos) {}
 

@@ -55,9 +55,9 @@ public final class SinkHealth {
   private long failures;
 
   /**
-   * Identifies the running write with which this member, as the new leader, restores its records;
-   * null if there is none. While that write runs, other writes cannot change the reported sink
-   * state.
+   * The token of the running promotion write, or null if there is none. A promotion write is the
+   * write with which a new leader restores its records. While it runs, other writes cannot change
+   * the reported sink state.
    */
   private @Nullable Object promotionWrite;
 
@@ -91,8 +91,9 @@ public final class SinkHealth {
   }
 
   /**
-   * Called when a new leader's write to Pound or the kernel is cancelled. Resets the sink's state
-   * to IDLE if it is WRITING, and lets other writes change the state again.
+   * Called when the write with which a new leader restores its records is cancelled. Resets the
+   * sink's state from WRITING to IDLE. Other writes could not change the state while that write
+   * ran, and now can again.
    */
   synchronized void onPromotionCancelled() {
     promotionWrite = null;
@@ -181,9 +182,9 @@ public final class SinkHealth {
   /**
    * Stores the error of an aborted write without setting the state to FAILED.
    *
-   * <p>While a new leader is restoring its records, other writes cannot change the state. If the
-   * aborted write is that restore, this method lets other writes change the state again, because
-   * the restore may not be retried soon.
+   * <p>If the aborted write was a new leader's restore of its records, this method also calls
+   * {@link #onPromotionCancelled}. Otherwise no other write could change the state until the
+   * restore is retried, which may not happen soon.
    */
   synchronized void onWriteAborted(Object writeToken, String error) {
     lastError = error;
@@ -204,8 +205,9 @@ public final class SinkHealth {
   }
 
   /**
-   * Changes the state from PARTIAL to VERIFIED once all affected records have been deleted, have
-   * expired or were updated by clients.
+   * Changes the state from PARTIAL (some records could not be written) to VERIFIED once those
+   * records no longer matter. That is the case when all of them have been deleted, have expired or
+   * were updated by clients.
    *
    * @param isResolved tests whether the failures in a report are obsolete
    */

@@ -25,23 +25,24 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StandbyForwardingSwitch {
   /**
-   * When ssyncd starts reading local changes, it also picks up the records that clients used within
-   * this time before the start. The VIP is polled only twice a second, so clients can reach this
-   * host before ssyncd notices the VIP.
+   * How far back ssyncd looks when it starts reading local changes: records that clients used
+   * within this time are reported too. This is needed because the VIP is polled only twice a
+   * second, so clients can reach this host before ssyncd notices the VIP.
    */
   private static final Duration STARTUP_REPORT_WINDOW = Duration.ofMillis(1500);
 
   /**
    * How long this member keeps polling its kernel tables for new records after the VIP has left.
-   * The time covers a leadership handover and one more complete read of a large kernel table.
+   * This is long enough for a leadership handover plus one more complete read of a large kernel
+   * table.
    */
   private static final Duration LINGER = Duration.ofSeconds(15);
 
   /** Queues locally created records until they are forwarded to the leader. Thread-safe. */
   public interface ForwardingQueue extends StandbyIntake {
     /**
-     * Queues a local record for forwarding to the next leader. This member read the record while it
-     * was the leader, but may not have committed it.
+     * Queues a local record for forwarding to the next leader. Called for a record that this member
+     * read as the leader, if the record's commit was not confirmed before replication stopped.
      */
     void requeue(SessionRecord record);
 
@@ -72,9 +73,9 @@ public final class StandbyForwardingSwitch {
   private boolean vipKnown;
 
   /**
-   * When the source began to report local changes, in milliseconds on the clock that timestamps its
-   * records. Switching between the leader and standby roles does not reset this time; only stopping
-   * the source does.
+   * The time at which the source began to report local changes, in milliseconds on the clock that
+   * timestamps its records. Only stopping the source resets this time. Switching between the leader
+   * and standby roles does not.
    */
   private long sinceMs;
 
@@ -126,8 +127,8 @@ public final class StandbyForwardingSwitch {
   }
 
   /**
-   * Returns the number of forwarded records that are still pending, or 0 unless the backlog is
-   * older than {@link Readiness#MAX_DELAY}.
+   * Returns the number of pending forwarded records if records have been pending without a break
+   * for longer than {@link Readiness#MAX_DELAY}. Returns 0 otherwise.
    *
    * <p>On a standby, a record is pending until the leader acknowledges it. On the leader, it is
    * pending until it is written to the proxy or kernel.

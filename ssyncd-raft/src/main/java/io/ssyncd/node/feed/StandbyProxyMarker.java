@@ -9,9 +9,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A marker file that records that this host normally runs its proxies while it is a standby.
- * Without the file, a proxy that fails to start at boot would look like one that is deliberately
- * started only on promotion.
+ * A marker file that records that this host normally runs its proxies while it is a standby. With
+ * the file, a proxy that fails to start at boot is reported as a fault. Without it, ssyncd would
+ * assume that the proxy is deliberately started only when the host becomes leader.
  */
 public final class StandbyProxyMarker {
 

@@ -164,8 +164,8 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   /**
-   * Updates the set of farms and record kinds that this follower writes to Pound or the kernel. The
-   * first write of a newly added one covers all its records.
+   * Updates the set of farms and record kinds that this follower writes to Pound or the kernel.
+   * After a farm or record kind is added, its first write covers all its records.
    */
   private void updateListOfFarmsAndTablesToSync() {
     List<LocalFeed> open =

@@ -39,17 +39,18 @@ final class StandbySyncTracker {
   private boolean fullSyncNeeded = true;
 
   /**
-   * The number of applied log entries that changed the records of this farm or record kind. Starts
-   * at 1, so that Pound or the kernel counts as outdated until the first write.
+   * The number of applied log entries that changed the records of this farm or record kind. Pound
+   * or the kernel is outdated while this count exceeds {@link #writtenChangeCount}. The count
+   * starts at 1, so that this is the case until the first write.
    */
   private long changeCount = 1;
 
   private long writtenChangeCount;
 
   /**
-   * The time since which Pound or the kernel has been waiting for a write of all records. Such a
-   * write is needed at startup and after Pound or the kernel has lost its records. Null once the
-   * write has finished.
+   * The {@link System#nanoTime} at which a write of all records became necessary, or null once that
+   * write has finished. Such a write is necessary at startup, and after Pound or the kernel has
+   * lost its records.
    */
   private @Nullable Long initialSyncSinceNanos = System.nanoTime();
 
@@ -174,7 +175,8 @@ final class StandbySyncTracker {
   /**
    * Records the end of a write and schedules the next one.
    *
-   * @param reports null if the write failed or was cancelled, which forces a full sync
+   * @param reports the write's results, or null if it failed or was cancelled. After null, the next
+   *     write covers all records.
    * @param delayBeforeNextWrite the delay before the next write after a success
    */
   synchronized void onWriteEnded(
@@ -183,8 +185,8 @@ final class StandbySyncTracker {
     if (reports == null) {
       fullSyncNeeded = true;
     } else {
-      // Mark the changes as written only if no records are missing from the sink, so that the
-      // status keeps showing a lag while the sink refuses records.
+      // Mark the changes as written only if Pound or the kernel accepted all records. Otherwise the
+      // status would show no lag although records are missing.
       writtenChangeCount =
           local.health().describeMissingRecords() == null
               ? changeCountAtWriteStart

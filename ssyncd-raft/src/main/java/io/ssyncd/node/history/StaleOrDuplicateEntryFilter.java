@@ -51,9 +51,11 @@ final class StaleOrDuplicateEntryFilter {
   }
 
   /**
-   * After log compaction, this filter assumes that the first remaining batch came from the current
-   * leader. This method discards that assumption if the given batch shows that a newer leader had
-   * already taken over in the compacted part of the log.
+   * Discards the filter's assumption about the current leader if the given batch contradicts it.
+   *
+   * <p>Log compaction can delete the entry with which the current leader took over. The filter then
+   * assumes that the first remaining batch came from that leader. A later batch contradicts this if
+   * its leader is newer, and also took over in the compacted part of the log.
    *
    * @return true if the assumption was discarded
    */
@@ -85,8 +87,9 @@ final class StaleOrDuplicateEntryFilter {
   }
 
   /**
-   * Starts a new epoch (leadership period), in which batch sequence numbers start again. Called
-   * when a leader's first log entry (OPEN) takes effect, and at the end of a snapshot restore.
+   * Starts a new leadership period, whose log index is called the epoch. Batch sequence numbers
+   * restart in each period. Called when a leader's first log entry (OPEN) takes effect, and at the
+   * end of a snapshot restore.
    */
   void startLeadershipPeriod(long index, @Nullable String leaderName) {
     epoch = index;

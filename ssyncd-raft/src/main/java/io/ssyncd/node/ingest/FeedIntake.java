@@ -220,8 +220,9 @@ public final class FeedIntake implements Intake {
   }
 
   /**
-   * Adds a change to the batch and returns false if the batch is full. A change that cannot be
-   * encoded is logged, dropped and reported as added.
+   * Adds a change to the batch. A change that cannot be encoded is logged and dropped.
+   *
+   * @return false if the batch is full; true if the change was added or dropped
    */
   private boolean addToBatchUnlessFull(BatchBuilder batch, Mutation mutation) {
     try {
@@ -303,8 +304,9 @@ public final class FeedIntake implements Intake {
   }
 
   /**
-   * Drops the queued changes of a farm, table or map whose records are all being deleted. That
-   * deletion makes the earlier changes obsolete, and must be committed before any later change.
+   * Drops the queued changes of a farm, table or map. Called when a deletion of all its records is
+   * queued, which makes those changes obsolete. The deletion must be committed before any change
+   * that is queued after it.
    */
   private void dropPendingChanges(Scope scope) {
     for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {

@@ -23,7 +23,8 @@ public final class ForwardedRecordMerger {
   /**
    * @param localTimeTable the replicated state, with the times of clear and purge commands
    *     converted to this host's clock
-   * @param aliases finds a record that is replicated under another form of its key
+   * @param aliases finds a session that is replicated under its other key format. A key names its
+   *     Pound service either by position in pound.cfg or by a label.
    */
   public ForwardedRecordMerger(
       TableView table, TableView localTimeTable, HostRecords aliases, IngestBatcher ingest) {

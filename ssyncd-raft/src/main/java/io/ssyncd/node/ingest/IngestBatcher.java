@@ -32,8 +32,9 @@ import org.slf4j.LoggerFactory;
  * flight; new changes queue meanwhile. An unconfirmed batch is proposed again unchanged, which is
  * safe because each sequence number is applied only once (Raft paper, section 8).
  *
- * <p>A commit costs every member about as much CPU time as forty records do, so small batches are
- * paced. After an idle period, a change is proposed immediately.
+ * <p>After a small batch, the next batch waits for {@link #COMMIT_INTERVAL} to collect more
+ * changes. This saves CPU time, because a commit costs every member about as much as forty records
+ * do. After an idle period, a change is proposed immediately.
  *
  * <p>State is confined to the ingest thread unless noted otherwise.
  */

@@ -18,8 +18,9 @@ import java.util.concurrent.atomic.AtomicLongArray;
  */
 public final class TableLimits {
   /**
-   * After the record limit was reached, sources are asked to report their rejected records again
-   * once the record count falls below this fraction of the limit.
+   * The fraction of the record limit below which rejected records are retried. Once the record
+   * count falls below this fraction, the sources report the records again that were rejected at the
+   * limit.
    */
   private static final double LOW_WATERMARK_RATIO = 0.95;
 
@@ -55,8 +56,9 @@ public final class TableLimits {
   }
 
   /**
-   * Returns whether the record count is below 95% of the configured maximum. Records that were
-   * rejected while the maximum was reached can then be read again from Pound or the kernel.
+   * Returns whether the record count is below 95% of the record limit. There is then enough space
+   * to retry the records that were rejected at the limit, by reading them again from Pound or the
+   * kernel.
    */
   public boolean isRecordCountBelowLowWatermark(Kind kind) {
     return table.count(kind) < maxRecords(kind) * LOW_WATERMARK_RATIO;

@@ -5,8 +5,8 @@ import io.ssyncd.table.TableView;
 import java.util.function.BooleanSupplier;
 
 /**
- * Determines whether the cluster holds any records. The local replica alone is not enough, because
- * a member that has just started has not applied its log yet.
+ * Determines whether the cluster holds any records. An empty local replica does not prove that the
+ * cluster is empty, because a member that has just started has not applied its log yet.
  *
  * @param caughtUp whether this member has applied the committed log once since its start
  */

@@ -49,9 +49,9 @@ public record HandoverPrecheck(
                         && !readinessAsHandoverTarget(known).isInMaintenance());
     Optional<MemberInfo> leader =
         members.find(raft.status().leader()).filter(known -> known.member().reachable());
-    // Skip the readiness check in these cases. If the target is invalid, the transfer itself
-    // reports the error. If no leader is reachable or the target already leads, a handover cannot
-    // make service worse.
+    // Skip the readiness check if the target cannot become leader, because the transfer itself
+    // reports that error. Also skip it if no leader is reachable or the target already leads,
+    // because a handover cannot make service worse then.
     if (target.isEmpty() || leader.isEmpty() || leader.get().name().equals(name)) {
       return new TransferCheck(name, Verdict.PROCEED, "");
     }
@@ -59,8 +59,9 @@ public record HandoverPrecheck(
     MemberReadiness leaderReadiness = readinessAsHandoverTarget(leader.get());
     boolean targetHasClients =
         target.get().holdsVip() || (self.equals(name) && hasClients.getAsBoolean());
-    // Refuse a target that is less ready than the leader. Make an exception if the target already
-    // receives the client traffic and the VIP is not configured to follow the leader.
+    // Refuse a target that is less ready than the leader. Accept it anyway if it already receives
+    // the client traffic and the VIP does not follow the leader, because the handover then moves no
+    // clients.
     if (MemberReadinessRanking.isSuccessorWorseThanLeader(targetReadiness, leaderReadiness)
         && (vipFollowsLeader || !targetHasClients)) {
       return new TransferCheck(
@@ -88,14 +89,14 @@ public record HandoverPrecheck(
   }
 
   /**
-   * Returns a member's readiness, adjusted for whether a stopped proxy counts as a fault in a
-   * planned handover:
+   * Returns a member's readiness for a planned handover. Whether a stopped proxy counts as a fault
+   * depends on the setup:
    *
    * <ul>
    *   <li>If the VIP follows the leader, a stopped proxy is always a fault.
    *   <li>Otherwise it is a fault unless the member reports that the proxy is stopped on purpose.
-   *       ssyncd 1.0.0 cannot report that, so such a member's proxy is assumed to start when the
-   *       member becomes leader.
+   *   <li>A member that runs ssyncd 1.0.0 cannot report that. Unless the VIP follows the leader,
+   *       its proxy is assumed to start when the member becomes leader.
    * </ul>
    */
   private MemberReadiness readinessAsHandoverTarget(MemberInfo member) {

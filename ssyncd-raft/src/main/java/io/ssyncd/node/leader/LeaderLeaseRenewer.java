@@ -11,9 +11,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Renews the leader's lease while a quorum responds (Ongaro's dissertation, section 6.2). A late
- * tick means that the process was paused, for example by SIGSTOP or garbage collection. The lease
- * is then renewed only after a read barrier confirms leadership. Confined to the node thread.
+ * Renews the leader's lease while a quorum responds (Ongaro's dissertation, section 6.2). The node
+ * thread calls this class several times per lease period. A late call means that the process was
+ * paused, for example by SIGSTOP or garbage collection. Another member may have been elected
+ * meanwhile, so the lease is then renewed only after a read barrier confirms leadership. Confined
+ * to the node thread.
  */
 public final class LeaderLeaseRenewer {
   private static final Logger log = LoggerFactory.getLogger(LeaderLeaseRenewer.class);

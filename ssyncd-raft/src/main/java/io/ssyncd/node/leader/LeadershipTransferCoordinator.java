@@ -138,9 +138,9 @@ public final class LeadershipTransferCoordinator {
         return failWithLogUnavailable("no other member that could become leader is reachable");
       }
       // If the VIP follows the leader, refuse a successor that would leave more clients unserved
-      // than this member does, because it would hand leadership straight back. In other setups,
-      // accept such a successor, because its proxy may be configured to start only when it becomes
-      // leader.
+      // than this member does. That successor would find this member better prepared, and would
+      // hand leadership straight back. In other setups, accept the successor, because its proxy may
+      // be configured to start only when it becomes leader.
       MemberReadiness its =
           members.find(best.get()).map(ClusterMemberView.MemberInfo::readiness).orElse(own);
       if (vipFollowsLeader

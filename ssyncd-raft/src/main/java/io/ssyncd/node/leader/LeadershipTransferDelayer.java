@@ -16,9 +16,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LeadershipTransferDelayer {
   /**
-   * The maximum delay of an operator's leadership transfer. A member needs about 3 s to commit the
-   * sessions that it created without a quorum, and the handover command {@code ssyncdctl switch}
-   * times out after 10 s.
+   * The maximum delay of an operator's leadership transfer. It must exceed the roughly 3 s that a
+   * member needs to commit the sessions that it created without a quorum. It must also stay below
+   * the 10 s timeout of the handover command, {@code ssyncdctl switch}.
    */
   private static final Duration MAX_DELAY = Duration.ofSeconds(6);
 
@@ -49,10 +49,10 @@ public final class LeadershipTransferDelayer {
 
   /**
    * Returns a future that completes when the transfer may start, or after {@link #MAX_DELAY} at the
-   * latest. The transfer waits while a member other than the target still has to commit sessions
+   * latest. The transfer waits while a member other than the successor still has to commit sessions
    * that it created without a quorum.
    *
-   * @param target the member that is to lead, or null for any member but this one
+   * @param target the successor, or null for any member but this one
    */
   public CompletableFuture<Void> whenTransferAllowed(@Nullable String target) {
     CompletableFuture<Void> clear = new CompletableFuture<>();

@@ -50,8 +50,8 @@ public final class Promotion {
   private static final Logger log = LoggerFactory.getLogger(Promotion.class);
 
   /**
-   * A promotion that must be restarted is delayed by a growing backoff. The backoff is reset if the
-   * previous leadership period (epoch) lasted at least this long.
+   * How long a period of leadership (an epoch) must last to reset the restart backoff. That backoff
+   * delays each restart of a promotion for longer than the previous one.
    */
   private static final Duration STABLE_EPOCH_DURATION = Duration.ofSeconds(30);
 
@@ -105,7 +105,8 @@ public final class Promotion {
 
   /**
    * Returns the object that replicates this host's farms and kernel tables in the current leader
-   * term. Returns null if the promotion state is not WRITING, VERIFIED or INGESTING.
+   * term. It exists from the time that a new leader starts to restore its records until that
+   * leadership ends (states WRITING, VERIFIED and INGESTING). Returns null at other times.
    */
   public @Nullable LeaderFeeds leaderFeedsOfCurrentTerm() {
     return feeds;
@@ -205,9 +206,11 @@ public final class Promotion {
   }
 
   /**
-   * Continues the promotion if this leader's first log entry (OPEN) has been applied. Restarts the
-   * promotion if a different OPEN entry or a snapshot restore has superseded that entry. Called
-   * whenever an OPEN entry, an operator command or a snapshot is applied.
+   * Checks the first log entry (OPEN) that this member proposed after its election. If that entry
+   * has been applied, the promotion continues. If another OPEN entry or a snapshot restore has
+   * superseded it, the promotion restarts.
+   *
+   * <p>Called whenever an OPEN entry, an operator command or a snapshot is applied.
    */
   public void continueOrRestartPromotion() {
     LeaderTerm now = leaderTerm;
@@ -263,9 +266,16 @@ public final class Promotion {
   }
 
   /**
-   * Stops acting as the leader and, if this member is still the Raft leader, starts the promotion
-   * again after a backoff. Typically an earlier leader's first log entry (OPEN) was committed late,
-   * or one of this leader's batches is missing from the log.
+   * Stops acting as the leader. If this member is still the Raft leader, it starts the promotion
+   * again after a backoff.
+   *
+   * <p>A restart is typically needed in two cases:
+   *
+   * <ul>
+   *   <li>An earlier leader's first log entry (OPEN) was committed late, so the cluster no longer
+   *       accepts this leader's batches of changes.
+   *   <li>One of this leader's batches is missing from the log.
+   * </ul>
    */
   void restartPromotion(String why) {
     if (leaderTerm == null) {

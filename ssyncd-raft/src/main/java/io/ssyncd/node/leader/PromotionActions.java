@@ -10,10 +10,11 @@ import java.util.concurrent.CompletableFuture;
  */
 public interface PromotionActions {
   /**
-   * Creates, without starting them, the sources and sinks of a leader whose first log entry (OPEN)
-   * has been applied.
+   * Creates a new leader's sources and sinks, which read records from and write records to Pound
+   * and the kernel. Does not start them. Call after the leader's first log entry (OPEN) has been
+   * applied.
    *
-   * @param promotion the promotion to notify of their progress
+   * @param promotion the promotion that the sources and sinks notify of their progress
    */
   LeaderFeeds createLeaderFeeds(LeaderTerm leaderTerm, Promotion promotion);
 

@@ -217,8 +217,9 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * Returns whether another member is the leader and receives the client traffic. If so, this host
-   * has no sessions from before the cluster was formed, even if it gets the VIP later.
+   * Returns whether another member is the leader and receives the client traffic. If so, the
+   * clients' current sessions are on that leader. This host then no longer assumes that it has
+   * sessions from before the cluster was formed, even if it gets the VIP later.
    */
   private boolean isAnotherMemberLeadingAndServingClients(LogStatus status) {
     String leader = status.leader();
@@ -249,9 +250,9 @@ public final class QuorumLossRecovery {
 
   private void markServingWithoutQuorum() {
     servedWithoutQuorum = true;
-    // Sessions created without a quorum must be replicated even if the cluster already has records.
-    // Clear servedBeforeCluster, because that flag would stop the requests for leadership in that
-    // case.
+    // While servedBeforeCluster is set, this member stops requesting leadership once the cluster
+    // has records. Clear the flag, because sessions created without a quorum must be replicated
+    // even if the cluster has records.
     servedBeforeCluster = false;
     warning =
         WarningCatalogue.SERVED_ALONE.createWarning(
@@ -264,8 +265,8 @@ public final class QuorumLossRecovery {
 
   /**
    * Returns whether this leader has committed the sessions that it created without a quorum.
-   * Returns false for the first two election timeouts after replication starts, because Pound and
-   * the kernel need time to report their existing records.
+   * Returns false for two election timeouts after this leader starts to ingest local changes,
+   * because Pound and the kernel need time to report their existing records.
    */
   private boolean areLocalSessionsCommitted(
       PromotionState.PromotionSnapshot view,
@@ -309,8 +310,9 @@ public final class QuorumLossRecovery {
         && contents.hasLocalReplicaCaughtUp()
         && isAnotherMemberLeader(status)
         && nanosSinceQuorumRestored >= settleTime.toNanos()) {
-      // Two hosts may hold the VIP just after a partition heals. The quorum has been back long
-      // enough for keepalived to resolve that, so this member can safely request leadership.
+      // It is now safe to request leadership. Two hosts may hold the VIP just after a partition
+      // heals, but the quorum has been back long enough for keepalived to remove the VIP from one
+      // of them.
       warning =
           WarningCatalogue.SERVED_ALONE.createWarning(
               "This member served clients without a quorum. It is requesting leadership to"
@@ -337,9 +339,9 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * Writes the local replica to the proxies and kernel tables that are out of date. The others are
-   * skipped, because every write makes a Pound that serves clients send all its sessions, which is
-   * expensive.
+   * Writes the local replica only to the proxies and kernel tables that are out of date. Needless
+   * writes are expensive: if a Pound is serving clients, it must send a full listing of its
+   * sessions after every write.
    */
   private void restoreOutdatedProxiesAndKernelTables() {
     List<LocalFeed> lacking =

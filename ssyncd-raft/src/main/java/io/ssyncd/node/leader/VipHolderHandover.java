@@ -29,9 +29,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class VipHolderHandover {
   /**
-   * How long a newly elected leader waits for a response from the member that holds the VIP, in
-   * order to hand leadership to that member. The wait starts after the election, which itself takes
-   * at least 0.4 s by default.
+   * How long a newly elected leader waits for the VIP holder to respond, so that it can hand
+   * leadership to that member. This wait is in addition to the election, which takes at least 0.4 s
+   * by default.
    */
   static final Duration WINDOW = Duration.ofMillis(1500);
 
@@ -46,8 +46,8 @@ public final class VipHolderHandover {
   private long transferTerm = -1;
 
   /**
-   * Whether the member that holds the VIP is reachable. If so, a new leader waits twice as long for
-   * that member to become available as a handover target.
+   * Whether the VIP holder is reachable. A new leader normally waits for {@link #WINDOW} until it
+   * can hand leadership to the VIP holder. It waits twice as long if the VIP holder is reachable.
    */
   private boolean holderReachable;
 

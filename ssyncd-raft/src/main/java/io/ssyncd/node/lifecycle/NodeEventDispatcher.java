@@ -178,9 +178,9 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Checks whether this member's promotion has advanced or been superseded, and whether an operator
-   * has started or stopped the replication of a farm. Called after a leader's first log entry
-   * (OPEN), an operator command or a snapshot is applied.
+   * Continues or restarts this member's promotion, and starts or stops replicating farms as an
+   * operator has ordered. Called after this member has applied a leader's first log entry (OPEN),
+   * an operator command or a snapshot.
    */
   private void applyLeadershipAndFarmStartStopChanges() {
     components.promotion.continueOrRestartPromotion();
@@ -247,9 +247,9 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Returns whether this member is the leader but does not hold the VIP. Returns false until the
-   * leader has restored all records to Pound and the kernel, or {@code promotion.deadline} has
-   * passed.
+   * Returns whether this member is the leader but does not hold the VIP. A new leader is not
+   * expected to hold the VIP at once. The result is therefore false until it has restored all
+   * records to Pound and the kernel, or until {@code promotion.deadline} has passed.
    */
   private boolean isLeadingWithoutVip() {
     PromotionState.PromotionSnapshot view = components.promotion.stateSnapshot();
@@ -298,9 +298,9 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Passes the checksum of the leader's configuration of each farm to the local code that writes
-   * that farm's sessions. When a session names an unknown backend, that code can then tell whether
-   * the leader's configuration lacks the backend too.
+   * Gives each farm's local endpoint the digest of the leader's configuration of that farm. The
+   * endpoint compares it with the digest of its own configuration. If the digests are equal, a
+   * backend that is missing on this host is missing on the leader too.
    */
   private void copyConfigDigestsFromLeader() {
     String leader = components.raft.status().leader();

@@ -75,9 +75,9 @@ public final class NodeShutdown {
   }
 
   /**
-   * Hands leadership over and waits until the successor has taken the VIP. keepalived drops the VIP
-   * as soon as this process exits, and would give it to any member. Call it after {@link
-   * #commitPendingChangesAndStopLeading}.
+   * Hands leadership over and waits until the successor has taken the VIP. Without the wait, this
+   * host would lose the VIP as soon as this process exits, and keepalived could give the VIP to any
+   * member. Call after {@link #commitPendingChangesAndStopLeading}.
    */
   public void handOverVip() {
     Optional<String> successor = components.successors.findBestSuccessor();

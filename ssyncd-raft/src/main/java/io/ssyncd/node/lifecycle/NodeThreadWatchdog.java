@@ -26,8 +26,9 @@ final class NodeThreadWatchdog {
   private static final Duration INTERVAL = Duration.ofMillis(250);
 
   /**
-   * The node thread counts as stalled only after it has missed at least this many heartbeats, which
-   * takes 1.5 s. The threshold ensures that a pause of one second does not move the VIP.
+   * The minimum number of heartbeats that the node thread must miss before it counts as stalled.
+   * With one heartbeat per {@link #INTERVAL}, that takes 1.5 s, so a pause of one second does not
+   * move the VIP.
    */
   private static final int MIN_MISSED = 6;
 
@@ -123,8 +124,8 @@ final class NodeThreadWatchdog {
   }
 
   /**
-   * Returns whether the given member could serve more clients than this leader. This leader is
-   * treated as serving no clients, because its main thread is stuck.
+   * Returns whether the given member could serve more clients than this leader. The comparison
+   * assumes that this leader serves no clients, because its node thread is stalled.
    */
   private boolean hasFewerOutagesThanThisStalledLeader(MemberReadiness member) {
     Readiness stuck = Readiness.unavailable("the daemon's main loop is stalled");

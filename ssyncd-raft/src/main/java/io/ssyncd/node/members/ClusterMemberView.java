@@ -198,9 +198,10 @@ public final class ClusterMemberView {
       if (known.name().equals(self) || known.member().reachable()) {
         MemberReadiness its =
             known.name().equals(self) ? own : readinessIncludingReplicationLag(known);
-        // Avoid showing one network fault several times. Hide a member's report of lost
-        // connectivity if the status already shows an unreachable member, or if this member reports
-        // lost connectivity itself.
+        // Several members may report the same network fault, but the status should show it only
+        // once. Hide a member's report of lost connectivity if the status already shows an
+        // unreachable member. Also hide a peer's report if this member reports lost connectivity
+        // itself.
         boolean explained =
             !allReachable || (reportsConnectivityOutage(own) && !known.name().equals(self));
         boolean repeats = explained && reportsConnectivityOutage(its);

@@ -75,9 +75,9 @@ public final class ReplicaConsistencyChecker {
       return null;
     }
     TableMark newest = marks.get(marks.size() - 1);
-    // Add the digests of the individual farms, tables and maps, if they were computed at the same
-    // log index as the overall digest. They are missing if the overall digest was loaded from a
-    // snapshot, or if a newer digest has just replaced them.
+    // Report the digest of each farm, table and map together with the overall digest, but only if
+    // all were computed at the same log index. That is not the case if the overall digest was
+    // loaded from a snapshot, or if a newer comparison has just replaced the individual digests.
     SortedMap<Scope, MarkedScopes.Marked> scopes =
         table
             .marked()

@@ -17,11 +17,11 @@ import java.util.function.Function;
 
 /**
  * Prevents the leader from proposing log entries that members on an older release cannot read
- * during a rolling upgrade.
+ * during a rolling upgrade. Thread-safe.
  *
  * <p>An entry format is allowed once every member has reported support for it, or if the replicated
- * state already uses it. An allowed format is checked again only after a new leader takes over or a
- * snapshot is restored. Thread-safe.
+ * state already uses it. The decision to allow a format is cached until a new leader takes over or
+ * a snapshot is restored.
  */
 public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   /**

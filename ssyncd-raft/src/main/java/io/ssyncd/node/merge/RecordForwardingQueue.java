@@ -104,10 +104,10 @@ final class RecordForwardingQueue implements StandbyForwardingSwitch.ForwardingQ
    */
   boolean queueEligibleRecordsAndCheckIfAnyRemain(Duration timeSinceVipLeft) {
     long nowMs = nowMs();
-    // Forward xt_recent and nftables records even after the VIP has left. Clients with a stale ARP
-    // entry still reach this host's NAT rules, so these records belong to real clients. This
-    // forwarding ends soon, because the kernel tables are polled only briefly after the VIP has
-    // left.
+    // Forward xt_recent and nftables records even after the VIP has left this host. Clients with a
+    // stale ARP entry still reach this host's NAT rules, so these records belong to real clients.
+    // No time limit is needed here, because this member stops polling the kernel tables soon after
+    // the VIP has left.
     boolean allCount = timeSinceVipLeft.isZero() || !local.feed().kind().isProxy();
     long vipUntilMs =
         allCount ? Long.MAX_VALUE : nowMs - timeSinceVipLeft.minus(VIP_SLACK).toMillis();

@@ -80,7 +80,8 @@ public final class SessionMerge implements StatusPart, TableListener {
   private final AtomicBoolean vipPollScheduled = new AtomicBoolean();
 
   /**
-   * Creates the component that forwards local records and, on the leader, merges them.
+   * Creates the component that forwards this host's records to the leader. On the leader, the
+   * component also merges forwarded records into the replicated state.
    *
    * @param aheadMs how many milliseconds the clock of the replicated timestamps is ahead of this
    *     host's clock

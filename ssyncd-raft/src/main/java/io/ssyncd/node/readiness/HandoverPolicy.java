@@ -18,10 +18,10 @@ import java.util.function.Predicate;
  * <ul>
  *   <li>Each handover goes to a strictly better member; see {@link
  *       MemberReadinessRanking#isBetter}.
- *   <li>This member ignores a problem that has disappeared on stepping down {@value
- *       #MAX_FUTILE_HANDOVERS} times in a row. Being the leader probably causes that problem, so
- *       any successor would have it too. The affected resource, such as a farm, keeps the readiness
- *       that it had while this member was a follower.
+ *   <li>This member ignores a problem that has disappeared after each of {@value
+ *       #MAX_FUTILE_HANDOVERS} consecutive handovers. Being the leader probably causes that
+ *       problem, so any successor would have it too. For the affected resource, such as a farm, the
+ *       policy instead uses the readiness that this member had as a follower.
  * </ul>
  */
 public final class HandoverPolicy {
@@ -32,14 +32,16 @@ public final class HandoverPolicy {
    * The longest pause between two leadership handovers. The pause doubles after each handover, up
    * to this value.
    *
-   * <p>After leading for this long, a member also removes from {@link #futile} the problems that it
-   * no longer has. Being the leader evidently does not cause those problems.
+   * <p>This duration has a second use. If a member has led for this long and no longer has a
+   * problem, being the leader evidently does not cause that problem. The member then removes the
+   * problem from {@link #futile}.
    */
   static final Duration STABLE = Duration.ofMinutes(1);
 
   /**
-   * After this long as a follower, a member forgets how often its problems disappeared when it
-   * stepped down. That count is used to recognise problems that leadership itself causes.
+   * How long a follower keeps the entries of {@link #futile}. Those entries count how often a
+   * problem disappeared when this member stepped down, which suggests that being the leader causes
+   * the problem.
    */
   private static final Duration FUTILE_COUNT_EXPIRY = Duration.ofMinutes(10);
 
@@ -51,9 +53,9 @@ public final class HandoverPolicy {
   private final Map<String, ReadinessProblem> problems = new HashMap<>();
 
   /**
-   * The problems that improved when this member stepped down, which suggests that being the leader
-   * causes them. The key is the affected resource, such as a farm. The value counts how many times
-   * in a row the problem improved.
+   * The problems that being the leader seems to cause, because they became less severe when this
+   * member stepped down. The key is the affected resource, such as a farm. The value counts the
+   * consecutive handovers after which that happened.
    */
   private final Map<String, LeaderOnlyProblem> futile = new HashMap<>();
 
@@ -77,12 +79,13 @@ public final class HandoverPolicy {
   private record ReadinessProblem(int severityLevel, long sinceNanos) {}
 
   /**
-   * Counts consecutive handovers after which a problem of this member improved, which suggests that
-   * leading causes the problem.
+   * A problem that being the leader seems to cause, because it became less severe when this member
+   * handed leadership over.
    *
-   * @param severityAsLeader the problem's severity while this member led
-   * @param handoverCount the number of such handovers
-   * @param readinessAsFollower the readiness after stepping down
+   * @param severityAsLeader the problem's severity while this member was the leader
+   * @param handoverCount the number of consecutive handovers after which the problem became less
+   *     severe
+   * @param readinessAsFollower the affected resource's readiness after the handover
    */
   private record LeaderOnlyProblem(
       int severityAsLeader, int handoverCount, Readiness readinessAsFollower) {}
@@ -92,9 +95,11 @@ public final class HandoverPolicy {
    *
    * @param holdDown how long a problem must last before a handover. The delay gives the other
    *     members time to report the same problem, and a proxy's worker time to restart.
-   * @param firstPause the pause after the first handover; it doubles up to {@link #STABLE}
-   * @param vipFollowsLeader whether the VIP follows the leader. If false, clients stay on their
-   *     host after a handover, so the leader hands over only if its proxy sends no session events.
+   * @param firstPause the minimum time between the first handover and the second. The pause doubles
+   *     after each handover, up to {@link #STABLE}.
+   * @param vipFollowsLeader whether the VIP follows the leader. If false, a handover does not move
+   *     clients to another host, so the leader hands over only if its proxy sends no session
+   *     events.
    */
   public HandoverPolicy(
       Duration holdDown, Duration firstPause, boolean vipFollowsLeader, long nowNanos) {
@@ -199,9 +204,10 @@ public final class HandoverPolicy {
    * Returns whether the candidate is better prepared than this member overall, and would improve at
    * least one problem that justifies a handover.
    *
-   * <p>The candidate's configuration can count against it. For example, a standby may be configured
-   * to write sessions to Pound only after it becomes leader. That standby is no better than a
-   * leader that is still writing its sessions.
+   * <p>A limitation counts against the candidate even if an operator configured it on purpose. For
+   * example, a standby may be configured to write sessions to Pound only after it becomes leader.
+   * That standby would still have to write its sessions, so it is no better than a leader that is
+   * writing them now.
    *
    * @param problemFilter selects the resources, such as farms, whose problems are considered
    */

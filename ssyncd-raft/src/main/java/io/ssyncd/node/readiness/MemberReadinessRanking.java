@@ -42,9 +42,9 @@ public final class MemberReadinessRanking {
           .thenComparingInt(member -> resourcesWithSeverityAtLeast(member, OUTAGE).size())
           .thenComparingInt(member -> resourcesWithSeverityAtLeast(member, LOSS).size())
           .thenComparingInt(member -> resourcesWithSeverityAtLeast(member, DELAY).size())
-          // In a tie, rank a member lower if its new sessions would not be replicated, because its
-          // Pound sends no session events. A member whose Pound only rejects restored sessions
-          // still replicates new ones.
+          // Two faults have the same severity: a Pound that sends no session events, and a Pound
+          // that rejects restored sessions. In a tie, rank the first fault lower, because it
+          // prevents new sessions from being replicated and the second does not.
           .thenComparingInt(
               member ->
                   resourcesWhoseReadinessPassesFilter(
@@ -105,8 +105,8 @@ public final class MemberReadinessRanking {
    * Returns whether handing leadership to {@code successor} would be worse for clients than keeping
    * the current leader.
    *
-   * <p>Only outages and lost sessions count, and the most severe difference between the two members
-   * decides. The target is worse if it has a problem of that severity that the leader does not
+   * <p>Only outages and lost sessions count. The highest severity at which the two members differ
+   * decides. The successor is worse if it has a problem of that severity that the leader does not
    * have.
    */
   public static boolean isSuccessorWorseThanLeader(

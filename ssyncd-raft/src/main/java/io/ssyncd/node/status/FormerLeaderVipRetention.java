@@ -46,8 +46,9 @@ final class FormerLeaderVipRetention {
   }
 
   /**
-   * Allows this member to keep the VIP briefly after it steps down as leader. Call while the member
-   * has a VRRP priority that is high enough to hold the VIP.
+   * Records that this member is able to hold the VIP, so that it may keep the VIP briefly if it
+   * later steps down as leader. Call whenever this member's VRRP priority is high enough to hold
+   * the VIP.
    */
   void allowKeepingVipAfterStepDown() {
     served = true;

@@ -184,8 +184,9 @@ public final class TrackFileUpdater {
             now, describeWhyPeerMayBeServingClients(), view, nanos);
     if (now.value() == TrackFile.READY) {
       // Lower the track value from READY (100) to DEGRADED (50) if some records could not be
-      // written to Pound or the kernel. The readiness check above can miss such failures: it does
-      // not detect a full kernel table, and a plug-in might not report its readiness.
+      // written to Pound or the kernel. The member's readiness, which was applied above, does not
+      // cover all such failures. It does not reflect a full kernel table, and a plug-in might
+      // report no readiness at all.
       String refused = feeds.describeMissingRecords();
       now =
           refused == null

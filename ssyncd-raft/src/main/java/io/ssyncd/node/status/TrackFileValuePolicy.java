@@ -76,8 +76,8 @@ public final class TrackFileValuePolicy {
     }
     String leader = status.leader();
     if (status.quorum() && leader != null && !leader.equals(self)) {
-      // Another member is the leader and can change the replicated records. The copy that this
-      // member wrote to its Pound and kernel therefore no longer counts as current.
+      // Another member is the leader and can change the replicated records. The records that this
+      // member wrote to its Pound and kernel earlier may therefore be outdated.
       replicaWritten = false;
     }
     replicaWritten |= promotionSnapshot.allRecordsRestored();
@@ -121,11 +121,11 @@ public final class TrackFileValuePolicy {
 
   /**
    * Lowers the track file value, and thus the VRRP priority, of a member that has readiness
-   * problems. A leader with problems normally gets {@link TrackFile#DEGRADED}. That is still above
-   * every follower's value, so the leader gets the VIP even if no member is ready.
+   * problems. A leader with problems normally gets {@link TrackFile#DEGRADED}. That value is still
+   * above every follower's, so the leader gets the VIP even if no member is ready.
    *
-   * @param aboutToHandOver whether this leader lacks the VIP and will soon transfer leadership. If
-   *     so, it does not take the VIP before {@code promotion.deadline}.
+   * @param aboutToHandOver whether this leader lacks the VIP and will soon transfer leadership.
+   *     Such a leader does not take the VIP until {@code promotion.deadline} has passed.
    */
   TrackFileValue adjustForReadiness(
       TrackFileValue baseValue,
@@ -145,9 +145,9 @@ public final class TrackFileValuePolicy {
               ? notReadyTrackValue("leadership is about to move to another member; " + problems)
               : new TrackFileValue(TrackFile.DEGRADED, "this leader is not ready; " + problems);
     }
-    // The code below lowers the priority of a member that is less ready than another. Skip it if
-    // promotion.gate is strict, because keepalived is then in FAULT state on all followers, and
-    // none of them can take the VIP.
+    // The code below lowers the priority of a member that is less ready than another, so that
+    // keepalived prefers the other member. That is pointless with promotion.gate = strict, which
+    // puts keepalived into FAULT on all followers, so that no follower can take the VIP.
     if (gate == NodeConfig.Gate.STRICT || adjusted.value() < TrackFile.NOT_READY) {
       return adjusted;
     }

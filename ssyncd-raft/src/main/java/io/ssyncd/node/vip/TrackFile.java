@@ -35,8 +35,9 @@ public final class TrackFile {
   public static final int DEGRADED = 50;
 
   /**
-   * The VRRP priority bonus of a newly elected leader. The bonus is high enough to take a VIP that
-   * no host holds, but too low to preempt a member that is serving clients.
+   * The VRRP priority bonus of a newly elected leader while it waits to hand leadership to the VIP
+   * holder. The bonus is high enough to take a VIP that no host holds, but too low to preempt a
+   * member that is serving clients.
    */
   public static final int STANDING_BY = 25;
 

@@ -35,9 +35,9 @@ final class VipBlockerDetector {
    * How long this host counts as unable to take the VIP after a failed keepalived check has lowered
    * its VRRP priority to 1, the minimum.
    *
-   * <p>A timeout is needed because the priority might never rise again by itself. After the
-   * failure, ssyncd subtracts 50 through the track file. With a configured priority of 51 or less,
-   * that subtraction keeps the priority at 1 even after the check has recovered.
+   * <p>ssyncd cannot simply wait for the priority to rise again. It reacts to the failure by
+   * subtracting 50 through the track file. If the configured priority is 51 or less, that
+   * subtraction alone keeps the priority at 1, even after the check has recovered.
    */
   static final Duration LOW_PRIORITY_RETENTION = Duration.ofMinutes(1);
 
@@ -52,8 +52,9 @@ final class VipBlockerDetector {
   /**
    * Creates a detector.
    *
-   * @param usesPriority whether to report VRRP priority 1 as a problem. Pass true if the VIP is
-   *     configured to follow the Raft leader.
+   * @param usesPriority whether to report VRRP priority 1 as a problem. That priority is the
+   *     minimum, and indicates a failed keepalived check. Pass true if the VIP is configured to
+   *     follow the Raft leader.
    */
   VipBlockerDetector(VrrpStateTracker states, boolean usesPriority) {
     this.states = states;
@@ -93,8 +94,9 @@ final class VipBlockerDetector {
 
   /**
    * Returns whether keepalived is in the VRRP state FAULT for a reason other than ssyncd's track
-   * file. While this is true, ssyncd must not also force FAULT through the track file. Otherwise
-   * keepalived would stay in FAULT, and ssyncd could not see the original fault end.
+   * file. While this is true, ssyncd must not force FAULT through the track file. If it did,
+   * keepalived would stay in FAULT after the original fault had ended, and ssyncd would never
+   * notice the recovery.
    */
   boolean isKeepalivedInFaultNotCausedBySsyncd() {
     return faulted;

@@ -39,8 +39,9 @@ public final class WarningGroups {
   private WarningGroups() {}
 
   /**
-   * Groups warnings by root cause. Warnings that no other warning causes share a group if they have
-   * the same code and advice. Every other warning is appended to the group of its root cause.
+   * Groups warnings by root cause. A root cause is a warning that no other warning causes. Root
+   * causes with the same code and advice share a group. Every other warning is appended to the
+   * group of its root cause.
    *
    * <p>The advice of a group's first warning applies to the whole group. The groups keep the input
    * order of their first warnings.

@@ -35,8 +35,9 @@ final class NftElementWriter {
   static final long EXPIRY_TOLERANCE_MS = 50;
 
   /**
-   * The maximum number of attempts to write one element to the nftables map. A batch that the
-   * kernel rejects is retried in halves, so the last attempts send the element alone.
+   * The maximum number of attempts to write one element to the nftables map. When the kernel
+   * rejects a batch, the batch is halved for the next attempt, so the last attempts send the
+   * element alone.
    */
   private static final int MAX_ATTEMPTS = 20;
 
@@ -111,10 +112,15 @@ final class NftElementWriter {
   }
 
   /**
-   * Returns whether the element in the kernel must be kept, because it expires no earlier than the
-   * replicated element. A later expiry means that the client used this host more recently, so the
-   * backend in the kernel's element takes precedence. An element without a timeout is static
-   * configuration and is always kept.
+   * Returns whether the kernel's element must be kept instead of being replaced with the replicated
+   * element. It is kept in two cases:
+   *
+   * <ul>
+   *   <li>It expires no earlier than the replicated element. A later expiry means that the client
+   *       used this host more recently, so the kernel's element wins even if it names another
+   *       backend.
+   *   <li>It has no timeout, which makes it static configuration.
+   * </ul>
    */
   static boolean isUpToDate(Element wanted, Element existing) {
     long slack = existing.data().equals(wanted.data()) ? EXPIRY_TOLERANCE_MS : 0;

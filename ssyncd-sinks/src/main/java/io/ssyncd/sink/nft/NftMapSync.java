@@ -152,9 +152,11 @@ final class NftMapSync {
   }
 
   /**
-   * Reads the nftables map's current elements from the kernel. The kernel's listing of a map can
-   * omit elements. A replicated element that the last scan found but this listing lacks is
-   * therefore looked up by key before it counts as deleted.
+   * Reads the nftables map's current elements from the kernel.
+   *
+   * <p>The kernel's listing can omit elements, so an element that the listing lacks may still
+   * exist. If such an element is replicated and the poller found it in its last scan, it is looked
+   * up by key before it counts as deleted.
    */
   private void loadExistingElements(NftElementWriter writer) throws IOException {
     Optional<Collection<Bytes>> keys = wanted.keysToLookUp();
@@ -193,9 +195,9 @@ final class NftMapSync {
         deletedLocally++;
       } else if (current == null && wanted.wasDeletedInClusterDuringWrite(each, now)) {
         // Do not restore an element that was deleted from the replicated state during this write.
-        // This check must follow the seenByPoller check. A local deletion is visible to
-        // seenByPoller until it commits, and to this check afterwards. In the opposite order, both
-        // checks would miss a deletion that commits between them.
+        // Keep this check after the seenByPoller check above. That check detects a deletion on this
+        // host only until the deletion commits, and this check only afterwards. In the opposite
+        // order, a deletion that commits between the two checks would be missed by both.
         tally.unchanged(1);
       } else if (!isValidBackend.test(each.data())) {
         tally.refused(
@@ -243,8 +245,8 @@ final class NftMapSync {
    * Returns whether an element must be removed from the local nftables map because it was deleted
    * from the replicated state after its last use.
    *
-   * <p>An element is never removed if this host found it in its last scan for changes to replicate.
-   * The local map is then the source of the replicated state, so it takes precedence.
+   * <p>An element is never removed if this host's poller found it in its last scan. This host is
+   * then replicating the map's changes to the cluster, so the local map takes precedence.
    */
   private boolean shouldRemoveBecauseDeletedInCluster(Element current) {
     return !seenByPoller.test(current.key())

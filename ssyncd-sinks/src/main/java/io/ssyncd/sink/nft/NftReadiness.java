@@ -180,8 +180,9 @@ final class NftReadiness implements ReadinessPoller.Check {
       throws IOException {
     String table = tableNameOfMap(map.name());
     if (!usesMap(activeRules, map.name())) {
-      // A map that no rule uses is harmless if it has no records and another selected map of the
-      // same table is in use. For example, an IPv4-only site may keep an unused IPv6 map.
+      // No rule uses this map. That is harmless if the map has no records, and a rule uses another
+      // map of the same table that nft.maps selects. For example, an IPv4-only site may keep an
+      // unused IPv6 map.
       boolean spare =
           !mapsWithRecords.contains(map.name())
               && selected.keySet().stream()
@@ -192,9 +193,9 @@ final class NftReadiness implements ReadinessPoller.Check {
           : Readiness.unavailable("no active rule uses the map " + map.name());
     }
     if (!activeRules.hasIpv4DnatRule() && !activeRules.hasIpv6DnatRule()) {
-      // The table has no DNAT rule, which is normal for a farm that uses direct server return or
-      // routes by firewall mark. Report missing rules only if the table also has an empty nat
-      // chain.
+      // The table has no DNAT rule. That is normal for a farm that uses direct server return or
+      // routes by firewall mark. Report a problem only if the table also has an empty nat chain,
+      // which suggests that DNAT rules are missing from that chain.
       return activeRules.emptyDnatChains().isEmpty()
           ? Readiness.READY
           : Readiness.unavailable(
@@ -205,10 +206,10 @@ final class NftReadiness implements ReadinessPoller.Check {
     boolean ipv6 =
         key.contains(FieldType.IPV6_ADDR)
             || (!key.contains(FieldType.IPV4_ADDR) && !activeRules.hasIpv4DnatRule());
-    // Require IP forwarding only if this map's IP version is in use, because hosts often load IPv4
-    // and IPv6 rules but serve only one version. A version is in use if its map has replicated
-    // records. While no map in the table has records, assume that a table with rules for both
-    // versions serves only IPv4.
+    // Hosts often load IPv4 and IPv6 rules but serve only one IP version. Therefore require IP
+    // forwarding only if this map's IP version is in use, which is the case if the map has
+    // replicated records. If no map in the table has records yet, assume that the version is in
+    // use, except for IPv6 in a table that also has an IPv4 DNAT rule.
     boolean inUse =
         mapsWithRecords.contains(map.name())
             || (mapsWithRecords.stream().noneMatch(other -> tableNameOfMap(other).equals(table))
@@ -225,8 +226,9 @@ final class NftReadiness implements ReadinessPoller.Check {
   }
 
   /**
-   * Returns the nftables tables of the farms that are being migrated from iptables ({@code
-   * nft.from-recent}) and still have their iptables rules on this host.
+   * Returns the nftables tables of the farms whose migration from iptables is unfinished on this
+   * host. Such a farm is listed in {@code nft.from-recent} and still has its iptables rules, as its
+   * existing xt_recent tables show.
    */
   private Set<String> findNftTablesOfFarmsStillOnIptables() throws IOException {
     if (config.fromRecent().isEmpty()) {

@@ -135,8 +135,8 @@ public final class NftSink implements SessionSink {
   public void writeForwardedRecords(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
     if (order.scopes().stream().anyMatch(scope -> scope.kind() != Kind.NFT)) {
-      // The request includes an xt_recent table, whose entries must first be converted to nftables
-      // elements. Only the full write performs that conversion, so fall back to it.
+      // Some of the forwarded records are xt_recent entries, which must first be converted to
+      // nftables elements. Only write() performs that conversion, so use it instead.
       List<ScopeReport> unused = write(order);
       return;
     }
@@ -156,8 +156,8 @@ public final class NftSink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     MapShape map = kernelMaps.find(scope.name()).orElse(null);
     if (map == null || map.objection().isPresent()) {
-      // Skip a missing or unusable nftables map silently. The periodic scan of the maps, or a write
-      // of the whole map, already warns the operator about it.
+      // Skip a missing or unusable nftables map without a warning. The operator is already warned
+      // when the poller scans the maps, or when the whole map is written.
       return 0;
     }
     ScopeReport.Tally tally = new ScopeReport.Tally(scope);
@@ -250,8 +250,8 @@ public final class NftSink implements SessionSink {
     Optional<RecentToNftConverter> recent = scopes.findXtRecentConverterForMap(mapName);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, mapName));
     // A follower's background write compares only the records that changed since the last write,
-    // because nothing but ssyncd changes the map on a follower. All other writes compare every
-    // record, including the periodic full write (a request that names no maps).
+    // because only ssyncd changes the map on a follower. All other writes compare every record. So
+    // does the follower's periodic full write, which is recognised by its empty order.scopes().
     Map<SessionKey, SessionRecord> recordsByKey =
         order.routine() && recent.isEmpty() ? NftRecordsToWrite.byKey(records) : Map.of();
     NftRecordsToWrite changed =

@@ -21,8 +21,9 @@ import java.util.stream.Stream;
  */
 final class WrittenNftElementSample {
   /**
-   * The maximum number of sampled elements. Lost elements outside the sample are repaired by the
-   * full write of the nftables map that runs every minute.
+   * The maximum number of written elements in the sample. The loss of an element outside the sample
+   * goes unnoticed until the next full write of the nftables map restores it. That write runs every
+   * minute.
    */
   static final int MAX_SIZE = 4096;
 

@@ -21,8 +21,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Remembers what was written to each nftables map, and detects maps that a rule reload has
- * re-created. A poll reads only the maps' declarations. It runs twice per second, or less often if
- * it would otherwise take more than 1% of the time. Only one thread may poll.
+ * re-created.
+ *
+ * <p>To detect them, this class polls the maps' declarations without reading their elements. It
+ * polls twice per second, or less often if polling would otherwise take more than 1% of the time.
+ * Only one thread may poll.
  */
 final class WrittenNftMapTracker {
   private static final long MIN_POLL_INTERVAL_NANOS = 500_000_000;
@@ -57,9 +60,10 @@ final class WrittenNftMapTracker {
   private final Set<Scope> mapsWithLostElements = ConcurrentHashMap.newKeySet();
 
   /**
-   * Whether this member appears to be a follower. {@link #checkForLostElements} must not run on the
-   * leader, so it requires this flag and resets it. {@link #drainMapsNeedingRewrite}, which only
-   * followers call, sets the flag.
+   * Whether {@link #drainMapsNeedingRewrite} was called since the last {@link
+   * #checkForLostElements}. Only followers call the first method, so the flag shows that this
+   * member is still a follower. The check for lost elements runs only if the flag is set, because
+   * it must not run on the leader.
    */
   private final AtomicBoolean polledSinceVerify = new AtomicBoolean();
 
@@ -78,8 +82,8 @@ final class WrittenNftMapTracker {
   /**
    * Remembers the result of a write to an nftables map.
    *
-   * @param records the records now in the map; empty if the contents are uncertain, because some
-   *     records were not written or packets may change the map
+   * @param records the records that the nftables map now holds. Pass no records if its contents are
+   *     unknown, because some records were not written or packets may change the map.
    */
   void recordWrite(MapShape map, Map<SessionKey, SessionRecord> records) {
     known.put(map.name(), new WrittenMap(map.identity(), records));
@@ -94,8 +98,8 @@ final class WrittenNftMapTracker {
   }
 
   /**
-   * Returns the record with this key as of ssyncd's last write to the key's nftables map, or null
-   * if it is unknown. May be called from any thread.
+   * Returns the record with this key that ssyncd's last write left in the nftables map, or null if
+   * no such record is known. May be called from any thread.
    */
   @Nullable SessionRecord lastWrittenRecord(SessionKey key) {
     WrittenMap last = known.get(key.scopeName());
@@ -128,9 +132,11 @@ final class WrittenNftMapTracker {
   }
 
   /**
-   * Checks a follower's nftables maps for lost elements. The next {@link #drainMapsNeedingRewrite}
-   * reports the affected maps. Does nothing on the leader, where missing elements are replicated as
-   * deletions. May be called from any thread.
+   * Checks whether written elements have disappeared from a follower's nftables maps. The next
+   * {@link #drainMapsNeedingRewrite} returns the affected maps. May be called from any thread.
+   *
+   * <p>Does nothing on the leader, because the leader replicates a missing element as a deletion
+   * instead of restoring it.
    */
   void checkForLostElements() {
     if (polledSinceVerify.getAndSet(false)) {

@@ -152,9 +152,9 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
         decoder.feed(ByteBuffer.wrap(bytes, 0, read), this::onFrame);
         if (!handshakeDone
             && decoder.offset()
-                // The handshake is complete once the decoder has consumed one frame. That frame
-                // must have been the legacy backup's sync request, because any other first frame
-                // closes the connection.
+                // A positive offset means that the decoder has consumed a frame, which completes
+                // the handshake. That frame was the legacy backup's sync request, because any other
+                // first frame closes the connection.
                 > 0) {
           handshakeDone = true;
           socket.setSoTimeout(0);

@@ -37,8 +37,8 @@ final class LegacyBackupFrameWriter {
   private final ByteBuffer chunk = ByteBuffer.allocate(CHUNK_BYTES);
 
   /**
-   * The farms and tables that were sent to the backup. Each must be cleared by name, because the
-   * legacy protocol has no command to clear everything.
+   * The farms and tables that were sent to the legacy backup. The legacy protocol has no command to
+   * clear everything, so emptying the backup takes one clear command for each of them.
    */
   private final Set<Scope> sentScopes = new TreeSet<>();
 

@@ -74,8 +74,9 @@ final class LegacySessionIndexMapper {
   }
 
   /**
-   * Returns whether a previously untranslatable session can now be translated, for example because
-   * this host's Pound has started. Checks at most once per second.
+   * Returns whether a session that could not be translated to positions in this host's pound.cfg
+   * can be translated now, for example because this host's Pound has started. Checks at most once
+   * per second.
    */
   boolean hasAnySessionBecomeMappable() {
     long nanos = System.nanoTime();

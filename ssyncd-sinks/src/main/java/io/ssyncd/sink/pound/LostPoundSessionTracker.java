@@ -25,9 +25,9 @@ final class LostPoundSessionTracker {
   private final AtomicInteger count = new AtomicInteger();
 
   /**
-   * The replicated state. It is set by a follower's background write to Pound, and reset to null by
-   * any other write. When Pound deletes a session, the follower looks it up here, because a session
-   * that has also expired in the cluster need not be written again.
+   * The replicated state, or null unless the last write to Pound was a follower's background write.
+   * When Pound deletes a session, the follower looks the session up here. If it has also expired in
+   * the replicated state, it need not be written again.
    */
   private volatile @Nullable TableView standbyTable;
 
@@ -38,7 +38,8 @@ final class LostPoundSessionTracker {
 
   /**
    * Resets the count of sessions that Pound has lost, because the write that is starting will
-   * restore them. Call this method just before that write calls {@link DirtySessionKeys#drain}.
+   * restore them. Call just before that write takes the queued sessions with {@link
+   * DirtySessionKeys#drain}.
    */
   void onWriteStarting(WriteOrder order) {
     standbyTable = order.routine() ? order.table() : null;
@@ -48,8 +49,9 @@ final class LostPoundSessionTracker {
   /**
    * Queues a session that Pound deleted or did not store, so that the next write restores it.
    *
-   * <p>On a standby, the session is not queued if its replicated copy has expired too. That saves
-   * CPU time, because Pound deletes expired sessions in large batches, once a minute.
+   * <p>If this member is a standby, it skips a session that has also expired in the replicated
+   * state. That saves CPU time, because Pound deletes expired sessions in large batches, once a
+   * minute.
    */
   void queueForRewriteUnlessExpiredOnStandby(HttpKey key) {
     TableView table = standbyTable;

@@ -24,14 +24,15 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds replicated sessions that this host's Pound would refuse because of its pound.cfg. There are
- * two cases:
+ * Finds replicated sessions that this host's Pound would refuse because of its pound.cfg. Whether
+ * such a session is reported depends on the cause:
  *
  * <ul>
- *   <li>The session's backend exists on this host. The session is always reported.
- *   <li>This host lacks the session's backend or service. The session is reported only if the
- *       leader may still use that backend: the leader's pound.cfg differs from this host's, or the
- *       leader has recently replicated a session for the backend.
+ *   <li>If the session is refused although its backend exists on this host, for example because its
+ *       service was renamed, it is always reported.
+ *   <li>If this host lacks the session's backend or service, the session is reported only if the
+ *       leader may still use that backend. That is assumed if the leader's pound.cfg differs from
+ *       this host's, or if the leader has recently replicated a session for the backend.
  * </ul>
  *
  * <p>Each new session is checked when its log entry is applied. A full scan runs only after a
@@ -206,9 +207,9 @@ final class PoundConfigSessionMismatchDetector {
         refused.merge(reason, 1L, Long::sum);
       }
     }
-    // Remember the backends that neither this host nor the leader has, because an operator removed
-    // them on purpose. Identifying them requires the checksum of the leader's pound.cfg, so
-    // remember none until the leader reports it.
+    // Remember the backends that neither this host nor the leader has. An operator removed them on
+    // purpose, so their sessions are not a problem. Until the leader reports the digest of its
+    // pound.cfg, it is unknown whether the leader lacks them too, so remember none.
     removedEverywhere = leaderConfigDigest.isPresent() ? removed : Set.of();
     return refused;
   }

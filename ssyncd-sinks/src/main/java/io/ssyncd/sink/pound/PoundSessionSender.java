@@ -49,9 +49,8 @@ final class PoundSessionSender {
   }
 
   /**
-   * Makes {@link #remainingSessions} report that no write is in progress. Call this method only
-   * after the written sessions have been verified, because the verification counts as part of the
-   * write.
+   * Marks the write as finished, so that {@link #remainingSessions} returns empty. Call only after
+   * the written sessions have been verified, because the verification is part of the write.
    */
   void markNoWriteInProgress() {
     remaining = -1;
@@ -103,8 +102,8 @@ final class PoundSessionSender {
     }
     buffer.clear();
     sent += chunk.size();
-    // Keep the progress counter above zero even after the last chunk was sent, because the write is
-    // not finished until Pound has processed that chunk.
+    // Report at least one remaining session even after the last chunk was sent, because the write
+    // is not finished until Pound has processed that chunk.
     remaining = Math.max(1, totalSessionCount - sent);
     chunk.clear();
     if (order.routine() && sent < totalSessionCount) {

@@ -241,9 +241,9 @@ public final class PoundSink implements SessionSink {
     if (order.dryRun()) {
       planWrite(order, null, farm, description, tally, before);
     } else {
-      // A jump of the system clock requires the sessions to be written to Pound again. Read the
-      // clock offset before writing. After a successful rewrite, the next jump is measured against
-      // this offset.
+      // After a jump of the system clock, the sessions must be written to Pound again. Jumps are
+      // detected by comparing the clock offset with a baseline. Read the offset before writing,
+      // because it becomes the new baseline if the rewrite succeeds.
       long clockErrorMs = link.timestampConverter().clockOffsetMs();
       boolean afterClockStep = link.timestampConverter().needsSessionRewriteAfterClockStep();
       boolean incremental = (order.routine() || order.promotion()) && !link.isUnwritten();
@@ -386,9 +386,9 @@ public final class PoundSink implements SessionSink {
    *   <li>a write while Pound serves clients
    * </ul>
    *
-   * <p>After an interrupted write, Pound sends no events until the next dump, so a follower cannot
-   * tell whether Pound serves clients. The follower then requests a dump and skips the current
-   * write.
+   * <p>After an interrupted write, Pound sends no session events until the next dump. Without those
+   * events, a follower cannot tell whether Pound is serving clients. The follower therefore
+   * requests a dump and skips the current write.
    */
   private Dump reuseOrRequestSessionDump(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {

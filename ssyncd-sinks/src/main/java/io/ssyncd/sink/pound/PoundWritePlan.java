@@ -142,11 +142,11 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
   }
 
   /**
-   * Returns a description, for the operator, of a session whose service or backend is missing from
-   * this host's pound.cfg.
+   * Describes, for the operator, a session whose service or backend is missing from this host's
+   * pound.cfg.
    *
-   * @param key the session's key with its service given as a position in the local pound.cfg, or
-   *     null if that file lacks the service
+   * @param key the session's key after translation to positions in this host's pound.cfg, or null
+   *     if that file lacks the service
    */
   private static String describeUnmappableSession(HttpSession session, @Nullable HttpKey key) {
     return PoundFarm.port(session.key())

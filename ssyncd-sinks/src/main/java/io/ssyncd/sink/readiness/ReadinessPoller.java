@@ -132,8 +132,8 @@ public final class ReadinessPoller implements AutoCloseable {
         long before = ProcessorTime.nanos();
         boolean first =
             finishCheckAndReturnWhetherFirst(runCheck(beginCheckAndGetReplicatedState()));
-        // The pause before the next check grows with the CPU time of this check. Ignore the CPU
-        // time of the first check, because it includes class loading.
+        // To limit CPU use, pause longer after a check that used more CPU time. Ignore the CPU time
+        // of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
         pauseNanos = Math.max(interval.toNanos(), pausePerCost * cost);
       }

@@ -39,19 +39,21 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
   private static final Pattern GLOB = Pattern.compile("[*?\\[{\\\\]");
 
   /**
-   * The minimum delay before this host's xt_recent table is reported as too small for the
-   * replicated entries. A shorter excess is normal, because the leader needs time to replicate the
-   * evictions from its own full table.
+   * The minimum time for which the replicated entries must exceed the capacity of this host's
+   * xt_recent table before the table is reported as too small. Exceeding it briefly is normal,
+   * because the leader needs time to replicate the evictions from its own full table.
    */
   private static final long MIN_EVICTION_LAG_MS = 1_500;
 
   /**
-   * A replicated entry that does not fit into this host's xt_recent table. The readiness check
-   * waits, and then looks the entry up again. If the entry is still replicated, the leader has not
-   * evicted it, so the leader's table is larger than this host's.
+   * A replicated entry that does not fit into this host's xt_recent table, and that is used to test
+   * whether the leader's table is larger. The readiness check gives the leader time to evict the
+   * entry, and then looks it up again. If the entry is still replicated, the leader's table is
+   * larger.
    *
-   * @param sinceNanos when the wait began
-   * @param fitsInLeaderTable the result of the previous lookup, which is reported during the wait
+   * @param sinceNanos when the wait for the eviction began
+   * @param fitsInLeaderTable whether the previous test found the leader's table to be larger; this
+   *     result is reported during the wait
    */
   private record EntryBeyondCapacity(
       SessionRecord entry, long sinceNanos, boolean fitsInLeaderTable) {}
@@ -72,9 +74,9 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
   }
 
   /**
-   * Forgets which xt_recent tables existed earlier, so that the next readiness check does not
-   * report removed tables as missing. Called from any thread after an operator has cleared the
-   * replicated entries.
+   * Forgets which xt_recent tables existed earlier. The readiness check would otherwise report
+   * tables as missing merely because they used to exist. Called from any thread after an operator
+   * has cleared the replicated entries.
    */
   void forgetRemovedTables() {
     cleared.set(true);
@@ -154,10 +156,10 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
   /**
    * Returns whether this host's xt_recent table is too small for the replicated entries.
    *
-   * <p>The entries may briefly outnumber the table's capacity even if the leader's table has the
-   * same size. The reason is that the leader replicates a new entry before it notices which entry
-   * its kernel evicted. The excess must therefore last 1 ms per row of capacity, and at least 1.5
-   * s.
+   * <p>The leader replicates a new entry before it notices which entry its kernel evicted. The
+   * replicated entries can therefore briefly exceed the capacity, even if both hosts' tables have
+   * the same size. The table counts as too small only if they exceed it for 1 ms per row of
+   * capacity, and for at least 1.5 s.
    */
   private boolean isTooSmall(String tableName, int capacity, TableView replicatedState) {
     Scope scope = Scope.table(tableName);

@@ -87,8 +87,11 @@ final class RecentTableWriteVerifier {
 
   /**
    * Returns whether a timestamp read back from the kernel, in jiffies, matches the wall-clock time
-   * that ssyncd wrote. A slightly earlier timestamp also matches. The kernel's jiffies counter can
-   * lag, and the kernel stores no timestamp that is ahead of that counter.
+   * that ssyncd wrote.
+   *
+   * <p>The kernel's jiffies counter can lag, so the written time may be ahead of that counter. The
+   * kernel stores no timestamp that is ahead of its counter, so a slightly earlier timestamp also
+   * matches in that case.
    */
   private static boolean timestampMatches(
       long kernelJiffies, long wallMs, JiffiesMoment clockReference) {

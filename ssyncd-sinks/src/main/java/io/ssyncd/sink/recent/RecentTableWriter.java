@@ -224,11 +224,12 @@ final class RecentTableWriter {
     }
 
     /**
-     * Prepares the next batch of writes to a full xt_recent table, by evicting a row if the next
-     * entry needs the space.
+     * Makes space in a full xt_recent table before the next batch is written. If the next entry
+     * needs a new row and none is free, removes the next row of {@link
+     * RecentWritePlan#rowsToEvict}.
      *
-     * @return the maximum size of the batch: 1 while planned evictions remain, and unlimited
-     *     afterwards
+     * @return the maximum size of the batch: 1 until all of those rows have been removed, and
+     *     unlimited afterwards
      */
     int evictRowIfNeededAndGetMaxBatchSize(List<RecentEntryToWrite> writes, int nextEntryIndex)
         throws IOException {

@@ -183,7 +183,8 @@ final class RecentWriteExecutor {
    * Returns whether rows that disappear from this xt_recent table must also be deleted from the
    * replicated state. That is true only on the leader.
    *
-   * <p>First discards the table's cached rows if the kernel has re-created the table.
+   * <p>If the kernel has re-created the table, this method first discards the cached rows, because
+   * they describe the old table. A dry run keeps them.
    */
   private boolean revalidateCacheAndCheckIfDeletionsReplicate(KernelTable table)
       throws IOException {

@@ -11,7 +11,7 @@ enum RecentWriteFormat {
   STOCK,
   /**
    * The restore command of the older xt_recent patch that predates ssyncd's own module. It takes
-   * one IPv4 entry per write, and the row must not exist yet.
+   * one IPv4 entry per write. The kernel table must not already have a row for the entry's address.
    */
   LEGACY,
   /**

@@ -69,7 +69,8 @@ final class RecentWritePlan {
 
   /**
    * Returns the entries whose kernel rows are up to date, but were written before this daemon
-   * restarted. This process does not have those rows in its cache of written rows yet.
+   * restarted. Those rows need no write, but are still missing from this process's cache of the
+   * rows that ssyncd wrote.
    */
   List<RecentEntryToWrite> entriesWrittenBeforeDaemonRestart() {
     return adopted;
@@ -244,8 +245,9 @@ final class RecentWritePlan {
   private enum RowStatus {
     MISSING,
     /**
-     * The kernel row must be rewritten. Either its timestamp is older than the replicated entry's,
-     * or ssyncd wrote the row earlier with an inaccurate timestamp that is newer than the entry's.
+     * The kernel row must be rewritten, because its timestamp differs from the replicated entry's.
+     * Either the row is older, or it is newer only because ssyncd converted the time to jiffies
+     * inaccurately in an earlier write.
      */
     TIMESTAMP_DIFFERS,
     IN_PLACE,
@@ -318,9 +320,9 @@ final class RecentWritePlan {
     }
     long slack = moment.tickMs() + 1;
     long newer = moment.toWallMs(row.lastSeen()) - entry.lastSeenMs();
-    // Rewrite a row whose timestamp is too new. A row is normally newer than its replicated entry
-    // because a packet refreshed it. But if ssyncd wrote the row and no packet has touched it, then
-    // ssyncd's conversion from wall-clock time to jiffies was inaccurate.
+    // A row that is newer than its replicated entry is normally kept, because a packet has
+    // refreshed it. But if ssyncd wrote the row and no packet has touched it, the row is newer only
+    // because the conversion from wall-clock time to jiffies was inaccurate. Rewrite such a row.
     boolean tooYoung =
         newer > slack
             && context.writeFormat() == RecentWriteFormat.RESTORE

@@ -69,8 +69,8 @@ class StockModuleRecentWriter implements RecentEntryWriter {
 
   /**
    * Returns how many {@code +addr} commands to send for an entry. Each command records one hit
-   * (packet). The policy {@code PRESENCE} sends one command. Otherwise one is sent for each hit
-   * that the kernel row lacks, and at least one.
+   * (packet). With the policy {@code PRESENCE}, the result is 1. With any other policy, the result
+   * is the number of hits that the kernel row lacks, but at least 1.
    */
   static int countAddCommandsToSend(RecentEntryToWrite planned, TablePolicy.Hits hitPolicy) {
     if (hitPolicy == TablePolicy.Hits.PRESENCE) {

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 public final class NetfilterEvents implements Closeable {
   /**
    * The netlink multicast group for new connections ({@code NFNLGRP_CONNTRACK_NEW} in nfnetlink.h).
-   * {@link #RULES} is the group for ruleset changes ({@code NFNLGRP_NFTABLES}).
+   * The next constant, {@link #RULES}, is the group for ruleset changes ({@code NFNLGRP_NFTABLES}).
    */
   private static final int NEW_FLOWS = 1;
 

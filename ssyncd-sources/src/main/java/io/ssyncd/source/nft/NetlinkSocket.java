@@ -274,9 +274,9 @@ final class NetlinkSocket implements Closeable {
   }
 
   /**
-   * Returns when the kernel created the last received datagram, in milliseconds since 1970. This is
-   * earlier than the time of receipt, because the kernel builds each datagram during the preceding
-   * system call.
+   * Returns when the kernel created the last received datagram, in milliseconds since 1970. That is
+   * earlier than the time of receipt. The kernel builds a datagram during the system call before
+   * the one that receives it.
    */
   long lastDatagramCreationTimeMs() {
     return datagramCreatedMs;

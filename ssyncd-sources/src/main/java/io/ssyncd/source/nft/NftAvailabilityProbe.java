@@ -8,9 +8,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks whether the nftables maps are readable, for the status output of a member that is not
- * replicating its own map changes. The check runs on a background thread when the cached result is
- * old. Thread-safe.
+ * Checks whether the nftables maps are readable. The status output uses the result while this
+ * member is not scanning the maps for changes to replicate. The result is cached, and is refreshed
+ * on a background thread when it is old. Thread-safe.
  */
 final class NftAvailabilityProbe {
   private static final long CACHE_NANOS = TimeUnit.SECONDS.toNanos(30);

@@ -93,9 +93,9 @@ final class NftDeclarationParser {
     for (String flag : propertyValueOrEmpty("flags").split(",")) {
       flags |= FLAGS.getOrDefault(flag, 0);
     }
-    // Collect the words of the line on which nft prints the map's per-element statements, such as
-    // counters and limits. Each parsed line is stored in "properties" under its first word, so look
-    // up every keyword that can start this line.
+    // nft prints the map's per-element statements, such as counters and limits, on one line.
+    // Collect the words of that line. The "properties" map stores each line under its first word,
+    // so try every keyword with which the line can start.
     Stream<String> statementWords =
         Stream.of("counter", "last", "limit", "quota", "ct")
             .filter(properties::containsKey)

@@ -31,9 +31,9 @@ final class NftElementLimits {
   }
 
   /**
-   * Returns the name of an nftables expression, such as {@code limit} or {@code quota}, that is
-   * attached to an element. Returns empty for an expression that only collects statistics, such as
-   * {@code counter}, because it does not limit traffic.
+   * Returns the name of an element's nftables expression if that expression limits traffic, as
+   * {@code limit} and {@code quota} do. Returns empty if the expression only collects statistics,
+   * as {@code counter} does.
    */
   static Optional<String> readNameIfExpressionLimitsTraffic(NetlinkAttributes expression) {
     return Optional.of(expression.readString(NAME)).filter(name -> !HARMLESS.contains(name));

@@ -41,9 +41,9 @@ public record NftEntry(
    */
   public static NftEntry of(MapShape map, Element element, long nowMs) {
     long declared = element.timeoutMs() > 0 ? element.timeoutMs() : map.timeoutMs();
-    // Normally the element's lifetime is its declared timeout. However, an nftables rule can set a
-    // later expiry. In that case, use the time left until expiry as the lifetime, rounded up to
-    // whole seconds so that it varies less between scans.
+    // The element's lifetime is normally its declared timeout. However, an nftables rule can set an
+    // expiry that is further away than that timeout. In that case, use the time left until expiry
+    // as the lifetime. Round it up to whole seconds, so that it varies less between scans.
     long left = (element.endMs() - nowMs + SECOND - 1) / SECOND * SECOND;
     long life = element.endMs() - nowMs <= declared ? declared : left;
     return new NftEntry(

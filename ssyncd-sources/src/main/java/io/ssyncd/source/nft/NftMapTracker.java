@@ -28,10 +28,10 @@ import java.util.concurrent.TimeUnit;
  */
 final class NftMapTracker {
   /**
-   * The number of scans, after a map's first scan, that check whether a newly seen element is
-   * outdated. The first scan can miss an element, and the cluster may already have deleted or
-   * updated that element's record. After these scans, every newly seen element is assumed to be
-   * new.
+   * How many scans after a map's first scan still check whether a newly seen element is outdated.
+   * An element is outdated if the cluster has deleted its record or holds a newer one. The check is
+   * needed because the first scan can miss an old element, which then looks new in a later scan.
+   * After these scans, every newly seen element is assumed to be new.
    */
   static final int STALE_CHECK_SCANS = 10;
 
@@ -155,9 +155,10 @@ final class NftMapTracker {
   }
 
   /**
-   * Schedules the next lookup of the elements that expire soon. The delay is a quarter of the
-   * element lifetime, or longer if the lookups would otherwise use more than 10 % of a CPU. Called
-   * after each full scan and each round of lookups.
+   * Schedules the next expiry check, which looks up the elements that expire soon to learn whether
+   * packets have refreshed them. The delay is a quarter of the element lifetime, or longer if the
+   * checks would otherwise use more than 10 % of a CPU. Called after each full scan and each expiry
+   * check.
    */
   synchronized void scheduleExpiryCheck(long nowNanos, long lastCheckDurationNanos) {
     nextExpiryCheckNanos =
@@ -292,8 +293,9 @@ final class NftMapTracker {
       return false;
     }
     OpaqueRecord record = local.toRecord();
-    // If the record was deleted after the map's first scan, the element has been added to the
-    // kernel again, for example from a saved copy of the map. Treat the element as new.
+    // If the record was deleted only after the map's first scan, this element cannot be a leftover
+    // of an earlier deletion. It has been added to the kernel again, for example from a saved copy
+    // of the map, so treat it as new.
     if (reporter.isDeleting(record.key())
         || reporter.table().droppedAtMs(record.key()).orElse(Long.MIN_VALUE) > firstScanEndMs) {
       return false;
@@ -385,8 +387,10 @@ final class NftMapTracker {
 
   /**
    * Replicates the deletion of elements that have disappeared from the kernel's map, and removes
-   * them from the cache. The caller must first look up the keys in the kernel. Elements that the
-   * scan or the lookup found are kept, unless they no longer have an expiry time.
+   * them from the cache. The caller must first look up the keys in the kernel.
+   *
+   * <p>An element has disappeared if neither the scan nor that lookup found it. An element that no
+   * longer has an expiry time also counts as having disappeared.
    *
    * @return whether any deletion was submitted for replication
    */
@@ -415,14 +419,14 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns whether ssyncd has seen this element in the local kernel. If it has, and the element is
-   * now missing, then the element was deleted on purpose and must not be restored. The result is
-   * true in either of two cases:
+   * Returns whether ssyncd has seen this element in the local kernel. If such an element is now
+   * missing, it was deleted on purpose and must not be restored.
+   *
+   * <p>An element counts as seen in two cases:
    *
    * <ul>
-   *   <li>The last scan or lookup found the element in the kernel, and the cluster had no newer
-   *       version.
-   *   <li>The element's deletion is still being replicated.
+   *   <li>The last scan or lookup found it in the kernel, and the cluster had no newer version.
+   *   <li>It has disappeared from the kernel, and its deletion is still being replicated.
    * </ul>
    */
   synchronized boolean wasElementSeenInLastScan(Bytes key) {

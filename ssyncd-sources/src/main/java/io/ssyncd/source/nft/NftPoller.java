@@ -29,9 +29,9 @@ final class NftPoller implements Runnable {
   private static final long LONGEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /**
-   * The maximum share of one CPU for scanning all maps. A single map may use half of this share,
-   * which allows one scan every 10 s for a map of 100,000 elements. Such long intervals do not
-   * delay the replication of new clients, because conntrack events report them.
+   * The maximum fraction of one CPU that the scans of all maps may use together. A single map may
+   * use half of that amount, so a map of 100,000 elements is scanned every 10 s. Such a long
+   * interval does not delay the replication of new clients, because conntrack events report them.
    */
   private static final double MAX_CPU_SHARE = 0.04;
 

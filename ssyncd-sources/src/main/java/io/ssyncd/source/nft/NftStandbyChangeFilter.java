@@ -58,9 +58,9 @@ final class NftStandbyChangeFilter {
     if (!live || !created.wasCreatedRecently(local.key(), local.usedMs())) {
       return local;
     }
-    // Make the replicated record newer than the local element, so that the next write to the kernel
-    // replaces the local element. The difference must exceed EXPIRY_TOLERANCE_MS, or the two times
-    // would count as equal.
+    // The replicated backend wins. Advance the replicated record's time past the local element's
+    // time, so that the next write to the kernel replaces the local element. Advance it by more
+    // than EXPIRY_TOLERANCE_MS beyond that time, because closer times count as equal.
     return replicated.later(
         local.usedMs() - replicated.usedMs() + NftMapTracker.EXPIRY_TOLERANCE_MS + 1);
   }

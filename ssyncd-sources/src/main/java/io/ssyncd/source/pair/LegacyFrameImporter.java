@@ -176,8 +176,8 @@ final class LegacyFrameImporter {
   }
 
   /**
-   * Adds an unchanged record to the set of imported records, although its frame was skipped. Does
-   * nothing if the record was never imported and the cluster does not have it.
+   * Counts a record as imported although the legacy master's frame did not change it. Does nothing
+   * if the record was never imported and the cluster does not have it.
    */
   private void addUnchangedRecordToImportedKeys(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicatedRecord(key) != null) {

@@ -35,9 +35,9 @@ final class RecentEntryImporter {
   private int connection;
 
   /**
-   * The sequence number of the first connection since the legacy master last rebooted. Timestamps
-   * from earlier connections cannot be converted again, because the reboot reset the jiffies
-   * counter.
+   * The sequence number of the first connection to the legacy master since it last rebooted. A
+   * reboot resets the master's jiffies counter. Jiffies timestamps from earlier connections can
+   * therefore no longer be converted to wall-clock time.
    */
   private int firstConnectionSinceReboot;
 
@@ -245,9 +245,9 @@ final class RecentEntryImporter {
   }
 
   /**
-   * Returns the timestamps of an xt_recent ring buffer, oldest first. {@code oldestIndex} normally
-   * points to the oldest one. If the index is wrong, as with large rings, the values are sorted,
-   * which is safe because a 64-bit counter does not wrap.
+   * Returns the timestamps of an xt_recent ring buffer, oldest first. The ring is read starting at
+   * {@code oldestIndex}. That index can be wrong for a large ring, so the result is sorted if it is
+   * not ascending. Sorting gives the right order, because a 64-bit jiffies counter does not wrap.
    */
   static long[] orderTimestampsOldestFirst(long[] ring, int oldestIndex) {
     long[] turned = new long[ring.length];

@@ -40,9 +40,9 @@ public final class PollSchedule {
   public static final int LOOKS_WEIGHED = 4;
 
   /**
-   * Limits a table's scan interval during its first few scans, while the cost of a scan is still
-   * being measured. The limit is raised if those scans would use more than {@link #WARM_UP_SHARE}
-   * of one CPU.
+   * The longest interval between a table's first few scans, which measure the CPU cost of a scan. A
+   * longer interval is allowed if scanning this often would use more than {@link #WARM_UP_SHARE} of
+   * one CPU.
    */
   static final long WARM_UP_NANOS = 1_000_000_000;
 

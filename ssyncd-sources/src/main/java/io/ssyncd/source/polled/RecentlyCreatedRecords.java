@@ -22,16 +22,16 @@ import java.util.Objects;
  */
 public final class RecentlyCreatedRecords {
   /**
-   * How long a client must keep using the backend that this host assigned before that backend
-   * replaces the one in the replicated record. During a failover, a balancer may hold the VIP for
-   * only a moment. This delay keeps the backends that it assigns in that moment from replacing the
-   * replicated ones.
+   * How long a client must use a backend that this host assigned before that backend replaces the
+   * replicated one. During a failover, a balancer may hold the VIP for only a moment. Without this
+   * delay, the backends that it assigns in that moment would replace the replicated ones.
    */
   static final Duration SETTLE_TIME = Duration.ofSeconds(10);
 
   /**
-   * How long a record is remembered after its last creation or deletion. If the record is created
-   * again after this time, it counts as a new session and gets a new creation time.
+   * How long this class remembers a record after this host last created or deleted it. A record
+   * that is created again within this time keeps its remembered creation time. After this time, it
+   * counts as a new session.
    */
   static final Duration EXPIRY = Duration.ofMinutes(10);
 
@@ -58,9 +58,9 @@ public final class RecentlyCreatedRecords {
   }
 
   /**
-   * Remembers that a client's record was deleted on this host before it expired. If this host then
-   * assigns the client a different backend, that backend wins over the replicated one without
-   * waiting for {@link #SETTLE_TIME}.
+   * Remembers that a client's record was deleted on this host before it expired. The next backend
+   * that this host assigns to the client then replaces the replicated backend immediately, instead
+   * of after {@link #SETTLE_TIME}.
    */
   public synchronized void onDeleted(SessionKey key, long atMs) {
     storeAndEvictOldestIfFull(key, new CreatedRecord(LONG_AGO, atMs));

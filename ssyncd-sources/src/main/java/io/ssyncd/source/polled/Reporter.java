@@ -13,9 +13,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Submits the changes that a poller finds in kernel tables or maps to the replication (ingest)
- * queue, until {@link #silence} stops it. Deletions are remembered until they are committed,
- * because a queue overflow drops them and a later scan could not detect them again.
+ * Submits the changes that a poller finds in kernel tables or maps to the ingest queue, which feeds
+ * the Raft log. {@link #silence} stops the submissions.
+ *
+ * <p>This class remembers each deletion until it is committed, so that it can submit the deletion
+ * again after a queue overflow. A later scan could not detect that deletion a second time.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */

@@ -44,7 +44,8 @@ public record Dump(long generation, End end, Liveness liveness, long atNanos) {
 
   /**
    * Returns whether a session's absence from this dump proves that Pound no longer has the session.
-   * That is the case only if Pound was shown to send session events during the dump.
+   * That is the case only if Pound reported the dummy session that ssyncd wrote before the dump,
+   * which shows that Pound still sends session events.
    */
   public boolean proves() {
     return liveness == Liveness.LIVE;

@@ -69,10 +69,13 @@ final class DumpEndDetector {
   }
 
   /**
-   * The delay between Pound reading the dump request and ssyncd sending the marker. The marker is a
-   * no-op frame that Pound reads only after it has sent the whole dump. Without the delay, Pound
-   * could read both frames in one {@code recv} call, and the dump would appear to be complete too
-   * early. The value includes a safety factor of about 10,000.
+   * How long ssyncd waits before it sends the end marker, once Pound has read the dump request. The
+   * marker is a frame that Pound ignores. Pound reads it only after sending the whole dump, so that
+   * read signals the end of the dump.
+   *
+   * <p>Without the delay, Pound could read the request and the marker in one {@code recv} call, and
+   * the dump would appear to be complete too early. The delay is about 10,000 times as long as
+   * necessary.
    */
   static final long MARKER_DELAY_NANOS = 5_000_000;
 

@@ -17,12 +17,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks a farm's pound.cfg, both as it is on disk and as the running Pound loaded it. The file is
- * cached and read only by {@link #refresh}, so the socket reader never waits for the disk.
- * Thread-safe.
+ * Tracks two versions of a farm's pound.cfg: the file on disk, and the version that the running
+ * Pound loaded. Only {@link #refresh} reads the disk, so the thread that reads Pound's socket never
+ * waits for disk I/O. Thread-safe.
  *
- * <p>If the file is missing or invalid, the last valid version still identifies services. TTLs come
- * only from the version that Pound loaded.
+ * <p>If the file is missing or invalid, services are identified from its last valid version.
+ * Session TTLs always come from the version that Pound loaded.
  */
 public final class FarmFile {
   private static final Logger log = LoggerFactory.getLogger(FarmFile.class);
@@ -228,8 +228,10 @@ public final class FarmFile {
 
   /**
    * Returns the pound.cfg contents that the given Pound process loaded, or the reason why they are
-   * unknown. Sessions can be written only if the configuration is known, because Pound reads
-   * pound.cfg only at startup and crashes on an invalid service number.
+   * unknown. Pound reads the file only at startup, so the file on disk may differ.
+   *
+   * <p>ssyncd writes sessions to Pound only if the loaded contents are known, because a session
+   * with an invalid service number crashes Pound.
    *
    * @param peer the Pound process that listens on the session socket
    */
@@ -283,7 +285,8 @@ public final class FarmFile {
 
   /**
    * Returns whether a session has expired by Pound's rule, {@code lastAccess < now - TTL} in whole
-   * seconds. Returns false if the TTL is unknown or the clock recently stepped forward.
+   * seconds. Returns false if the TTL is unknown. Also returns false for one TTL after the clock
+   * has stepped forward, because the step makes sessions look older than they are.
    */
   boolean isExpired(HttpSession session, HostClock clock) {
     long ttl = ttlMs(session.key());

@@ -44,10 +44,11 @@ final class FarmStableIds {
   }
 
   /**
-   * A service that matches a given label (stable ID). Several services can match the same label.
+   * One of the services that a stable ID may refer to. Several services can match the same stable
+   * ID.
    *
-   * @param lowPriority if true, this service is considered only if no service matches with normal
-   *     priority
+   * @param lowPriority whether this service is considered only if all other matching services have
+   *     low priority too
    */
   private record CandidateServiceForStableId(ServiceWithStableIds service, boolean lowPriority) {}
 

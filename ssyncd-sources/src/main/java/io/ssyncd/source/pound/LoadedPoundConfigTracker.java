@@ -8,8 +8,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Determines which version of pound.cfg a running Pound has loaded. Pound reads the file only at
- * startup, so the file may have changed since. This class considers the versions that ssyncd has
- * read since it started, and the copy that ssyncd saved before its last restart. Not thread-safe.
+ * startup, so the file may have changed since. Not thread-safe.
+ *
+ * <p>The candidates are the versions that this ssyncd process has read, and the copy that an
+ * earlier ssyncd process saved to disk.
  */
 final class LoadedPoundConfigTracker {
   /**
@@ -19,18 +21,18 @@ final class LoadedPoundConfigTracker {
   private static final int MAX_VERSIONS = 8;
 
   /**
-   * A tolerance for a Pound that runs without a monitor (parent) process. If pound.cfg changed at
-   * most this long after Pound's measured start time, Pound is assumed to have loaded the changed
-   * file. This covers a start script that writes pound.cfg and then executes Pound.
+   * How long after Pound's measured start time pound.cfg may change and still count as the version
+   * that Pound loaded. This applies to a Pound without a monitor (parent) process. Such a process
+   * may have started as a script that wrote pound.cfg and then executed Pound.
    */
   private static final long START_SLACK_MS = 100;
 
   /**
-   * The possible error in the measured start time of a forked Pound worker. If pound.cfg changed at
-   * most this long after that time, the worker is assumed to use the changed file.
+   * How long after a forked Pound worker's measured start time pound.cfg may change and still count
+   * as the version that the worker uses.
    *
-   * <p>No larger tolerance is needed, because the parent (monitor) process reads pound.cfg before
-   * it forks the worker.
+   * <p>The value covers only the error in measuring the start time. That is enough, because Pound's
+   * monitor (parent) process reads pound.cfg before it forks the worker.
    */
   private static final long FORK_SLACK_MS = 12;
 
@@ -78,9 +80,9 @@ final class LoadedPoundConfigTracker {
     if (versions.size() == MAX_VERSIONS) {
       versions.removeLast();
     }
-    // The file's change time normally tells when this version of pound.cfg took effect. That time
-    // is too early if a symlink was switched to an older file. In that case, use the time at which
-    // the previous version was last seen on disk.
+    // A version of pound.cfg normally takes effect at the file's change time. If a symlink was
+    // switched to an older file, that time is earlier than the switch. In that case, use the time
+    // at which the previous version was last seen on disk.
     boolean older = before != null && currentConfig.configChangeTime().isBefore(before.lastSeen());
     versions.addFirst(
         new ConfigVersion(
@@ -149,9 +151,9 @@ final class LoadedPoundConfigTracker {
   }
 
   /**
-   * Returns the configuration of a Pound simulator that runs inside this JVM, as in the demo, or
-   * null if it is unknown. Only the file's modification time shows whether the simulator loaded the
-   * current version.
+   * Returns the configuration that a Pound simulator inside this JVM loaded, as in the demo. The
+   * current pound.cfg counts as loaded unless it was modified after the simulator read its
+   * configuration. Returns null if the loaded configuration is unknown.
    */
   private @Nullable PoundFarm configLoadedByPoundSimulator(Peer peer) {
     ConfigVersion now = newestIsCurrent ? versions.peekFirst() : null;

@@ -35,8 +35,9 @@ public final class MaintenanceLink {
   private volatile @Nullable AppliedEnableDisableOverrides applied;
 
   /**
-   * The services and backends that operators have manually disabled or enabled in one Pound
-   * process. ssyncd either applied this list to the process or read it from the process.
+   * A Pound process, and the encoded list of services and backends that operators have disabled or
+   * enabled. The process is known to match the list, because ssyncd either applied the list to it
+   * or read the list from it.
    */
   private record AppliedEnableDisableOverrides(
       @Nullable PeerProcess process, Bytes encodedOverrides) {}

@@ -198,9 +198,11 @@ public final class Mirror {
   }
 
   /**
-   * Applies {@code change} to the stored session with the given key, and stores the result. Callers
-   * use this method to record which version of the session was last replicated, or was deliberately
-   * not replicated. Does nothing if the session no longer exists.
+   * Applies {@code change} to the stored session with the given key, and stores the result. Does
+   * nothing if the session no longer exists.
+   *
+   * <p>{@link Mirrored} uses this method to store which version of the session was last submitted
+   * for replication, and which version the leader skipped.
    */
   synchronized void updateStoredSessionIfPresent(HttpKey key, Consumer<Mirrored> change) {
     Mirrored now = find(key);

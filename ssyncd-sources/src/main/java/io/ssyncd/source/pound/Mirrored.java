@@ -100,8 +100,9 @@ public final class Mirrored {
   }
 
   /**
-   * Returns the version of this session that Pound already held and that this member, as leader,
-   * chose not to replicate; see {@link Adopt}. Returns null if there is no such version.
+   * Returns the version of this session that this member, as leader, found in Pound but did not
+   * replicate. Returns null if there is none. The leader skips a version if the setting {@code
+   * http.adopt} excludes it (see {@link Adopt}), or if the cluster has already deleted the session.
    */
   @Nullable HttpSession versionSkippedByLeader() {
     return notAdopted;

@@ -25,8 +25,8 @@ public record PeerProcess(long pid, long startTicks) {
   private static final long TICKS_PER_SECOND = 100;
 
   /**
-   * The longest delay between the start of Pound's monitor (parent) process and the start of its
-   * first worker. A worker that starts later is assumed to have been restarted.
+   * The time within which Pound's monitor (parent) process is expected to start its first worker. A
+   * worker that starts later is assumed to be a replacement for an earlier worker.
    */
   private static final long FIRST_WORKER_TICKS = 3 * TICKS_PER_SECOND;
 
@@ -138,8 +138,8 @@ public record PeerProcess(long pid, long startTicks) {
   /** Returns the host's boot time, computed from the current wall clock and the uptime. */
   private static Optional<Long> estimateBootTimeMs() {
     try {
-      // A delay between reading the uptime and reading the wall clock makes the computed boot time
-      // too late, so take the earliest of several attempts.
+      // The boot time is the wall-clock time minus the uptime. A delay between reading those two
+      // values makes the result too late, so use the earliest result of several attempts.
       long bootMs = Long.MAX_VALUE;
       for (int i = 0; i < 3; i++) {
         String uptime = Files.readString(PROC.resolve("uptime"), StandardCharsets.US_ASCII);

@@ -275,8 +275,8 @@ final class PoundConfigLineReader {
   }
 
   /**
-   * Counts the ctime of each symbolic link in the path as a change time of the configuration,
-   * because repointing a link can switch to a different file.
+   * Advances the configuration's change time to the newest ctime of any symbolic link in the path.
+   * Repointing a link can change the configuration without modifying any file.
    */
   private void recordSymlinkTimes(Path path, int linksFollowed) throws IOException {
     for (Path part = path; part != null; part = part.getParent()) {

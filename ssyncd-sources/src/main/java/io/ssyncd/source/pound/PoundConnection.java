@@ -22,9 +22,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PoundConnection {
   /**
-   * The maximum number of bytes in one write to Pound's socket. In tests, Pound 2.8a.15 accepted
-   * 40,000 frames that were sent in writes of this size. Each write must contain only whole frames,
-   * because Pound never accepted a frame that was split across two writes.
+   * The maximum number of bytes in one write to Pound's socket. This size is known to work: Pound
+   * 2.8a.15 accepted 40,000 frames in a test with such writes.
+   *
+   * <p>Each write must contain only whole frames. In tests, Pound never accepted a frame that was
+   * split across two writes.
    */
   public static final int MAX_SEND = 32_000;
 
@@ -51,9 +53,9 @@ public final class PoundConnection {
   private volatile @Nullable Dump lastDump;
 
   /**
-   * The number of times that ssyncd has written sessions to Pound. Pound sends no session events
-   * while it processes a write, so ssyncd may have missed events if this number has grown since the
-   * last dump request.
+   * The number of times that ssyncd has written sessions to Pound. It is used to detect missed
+   * events: Pound sends no session events while it processes a write. If this number has grown
+   * since the last dump request, ssyncd may therefore have missed events.
    */
   private final AtomicLong sends = new AtomicLong();
 
@@ -121,12 +123,12 @@ public final class PoundConnection {
   }
 
   /**
-   * Records that ssyncd has received all of Pound's session events, so that {@link #isTelling}
-   * returns true without a new session dump.
+   * Declares that ssyncd missed no session events during its writes to Pound. Call this method only
+   * if Pound has processed all writes and no client changed a session meanwhile.
    *
-   * <p>Normally ssyncd assumes that it missed events after writing sessions, because Pound sends no
-   * events while it processes a write. Call this method only if Pound has processed all writes and
-   * no client changed a session meanwhile.
+   * <p>Pound sends no events while it processes a write. After a write, {@link #isTelling}
+   * therefore normally returns false until the next session dump. This method makes it return true
+   * without a dump.
    */
   public void nothingMissed() {
     sendsBeforeLastDump = sends.get();
@@ -308,9 +310,9 @@ public final class PoundConnection {
    */
   public void awaitTaken() throws IOException, InterruptedException {
     if (sender.waitUntilPoundHasReadAllData()) {
-      // Send a marker, a frame that Pound ignores. Once Pound has read the marker, it has processed
-      // all earlier frames. Pause first, so that Pound does not read the marker and the earlier
-      // frames in one recv call.
+      // Pound has read all frames, but may still be processing them. Send a marker, a frame that
+      // Pound ignores, because Pound reads it only after processing the earlier frames. Pause
+      // first, so that Pound does not read the marker and the earlier frames in one recv call.
       TimeUnit.NANOSECONDS.sleep(DumpEndDetector.MARKER_DELAY_NANOS);
       sender.sendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
       sender.waitUntilPoundHasReadAllData();

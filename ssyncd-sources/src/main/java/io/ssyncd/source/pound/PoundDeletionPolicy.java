@@ -15,9 +15,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class PoundDeletionPolicy {
   /**
-   * The rounding error to allow when checking whether a session expired because the clock jumped
-   * forward. Two inputs are rounded to whole seconds: Pound's timestamps, and the offset between
-   * this host's clock and the cluster's clock.
+   * The margin for rounding errors in the check whether a forward clock step made a session expire.
+   * The margin is needed because the check uses two values that are rounded to whole seconds:
+   * Pound's timestamps, and the offset between this host's clock and cluster time.
    */
   private static final long ROUNDING_MS = 1_000;
 
@@ -81,12 +81,12 @@ final class PoundDeletionPolicy {
   }
 
   /**
-   * Returns whether the service has lost all its sessions in a mass deletion. The service must be
-   * empty, and one of these conditions must hold:
+   * Returns whether Pound appears to have deleted all of the service's sessions at once. The
+   * service must have no sessions left in Pound, and one of these conditions must hold:
    *
    * <ul>
-   *   <li>Several session deletions are waiting to be replicated.
-   *   <li>Every enabled backend of the service has lost a session.
+   *   <li>At least two of its session deletions are waiting to be submitted for replication.
+   *   <li>Pound has deleted a session of every enabled backend of the service.
    * </ul>
    */
   private boolean hasServiceLostAllSessionsAtOnce(HttpKey key, Mirror.ServiceId service) {

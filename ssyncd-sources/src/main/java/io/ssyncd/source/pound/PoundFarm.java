@@ -214,8 +214,9 @@ public final class PoundFarm {
     FarmStableIds.ServiceWithStableIds service =
         stickyServiceLabels.findServiceByPosition(
             reported.key().listener(), reported.key().service());
-    // Sessions on an Emergency backend are not replicated. They fail this check, because Pound
-    // reports them with backend index 0 but with an address that does not match backend 0.
+    // The following check also excludes sessions on an Emergency backend from replication. Pound
+    // reports such a session with backend index 0, but its address does not match backend 0 in
+    // pound.cfg.
     if (service == null || config.explainWhySessionDoesNotFitConfig(reported).isPresent()) {
       return Optional.empty();
     }
@@ -259,8 +260,9 @@ public final class PoundFarm {
 
   /**
    * Returns whether the deleted session may belong to a global service, which pound.cfg declares
-   * outside any listener. Pound reports all such sessions as listener 0, service 0, backend 0, so
-   * they can be confused with sessions of the first ordinary service.
+   * outside any listener. The answer is uncertain because Pound reports every global session as
+   * listener 0, service 0, backend 0. Those numbers also identify the first backend of the first
+   * ordinary service.
    */
   boolean mayBelongToGlobalService(Frame.Delete deleted, @Nullable HttpSession known) {
     return !globalBackends.isEmpty()
@@ -315,9 +317,10 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns why the session cannot be written to Pound, or null if it can. A session that matches
-   * no service or backend is reported as expired once it has been idle for longer than the farm's
-   * longest TTL.
+   * Returns why the session cannot be written to Pound, or null if it can.
+   *
+   * <p>A session that matches no service or backend has no known TTL. If it has been idle for
+   * longer than the farm's longest TTL, the reason is {@code EXPIRED} instead of the missing match.
    */
   public @Nullable Reason refusal(HttpSession session, long nowMs) {
     Place place = place(session);
@@ -329,9 +332,9 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns whether a replicated session's key uses its service's current stable ID, which ssyncd
-   * derives from the service's definition. Returns false if the key uses a position in pound.cfg
-   * instead. Returns true if the key's ID matches no service.
+   * Returns false if a replicated session's key identifies its service in an outdated way: by a
+   * position in pound.cfg, or by a stable ID other than the service's current one. Returns true
+   * otherwise, including when the key's stable ID matches no service.
    */
   boolean hasCurrentOrUnknownStableServiceId(HttpKey key) {
     if (!key.isLabelled()) {

@@ -169,9 +169,12 @@ final class PoundFrameHandler {
   }
 
   /**
-   * Records whether a session that Pound deleted had expired. {@link PoundVerificationDumpSchedule}
-   * uses this fact to time the next session dump. If both arguments are null, the session counts as
-   * expired, because ssyncd discards its copies of expired sessions.
+   * Tells {@link PoundVerificationDumpSchedule} whether a session that Pound deleted had expired.
+   * The deletion of an unexpired session makes a dump due. An expiry shows when Pound last swept
+   * its expired sessions.
+   *
+   * <p>If both arguments are null, the session counts as expired, because ssyncd discards its
+   * copies of expired sessions.
    *
    * @param reportedByPound the session as Pound last reported it, or null
    * @param writtenToPound the session as ssyncd last wrote it to Pound, or null

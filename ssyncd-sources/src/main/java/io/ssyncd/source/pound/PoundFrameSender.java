@@ -25,8 +25,9 @@ final class PoundFrameSender {
   private volatile long progressNanos = System.nanoTime();
 
   /**
-   * When the last ping was sent. If this equals the time of the last send ({@link #progressNanos}),
-   * then the ping was the last frame sent. Guarded by {@link #sendLock}.
+   * When the last ping was sent. If this equals {@link #progressNanos}, nothing was sent after the
+   * ping, so any data left in the send queue means that Pound has not read the ping. Guarded by
+   * {@link #sendLock}.
    */
   private long pingNanos = progressNanos - 1;
 
@@ -172,11 +173,10 @@ final class PoundFrameSender {
   }
 
   /**
-   * Sends up to three control frames, such as a dump request or a ping. The call normally does not
-   * block, because these frames are small enough to fit into the socket buffer as long as Pound
-   * keeps reading.
+   * Sends control frames, such as a dump request or a ping. The frames are small, so the call
+   * normally does not block as long as Pound keeps reading.
    *
-   * @param frameWriter writes the frames into the given buffer
+   * @param frameWriter writes at most three frames into the given buffer
    * @throws IOException if the connection closed, or the socket buffer stayed full for {@link
    *     PoundLinkConfig#closeTimeout}
    */

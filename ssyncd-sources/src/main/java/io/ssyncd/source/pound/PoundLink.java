@@ -159,8 +159,8 @@ public final class PoundLink implements AutoCloseable {
 
   /**
    * Returns whether all replicated sessions must be written to the connected Pound. That is the
-   * case if this Pound process has not received them yet, or if the clock has since stepped
-   * forward.
+   * case if this Pound process has not received them yet. It is also the case after a large forward
+   * step of the wall clock, because Pound would otherwise expire the sessions early.
    */
   public boolean isUnwritten() {
     PoundConnection now = connection;
@@ -374,9 +374,9 @@ public final class PoundLink implements AutoCloseable {
             process.pid(),
             consecutiveFailures == 1 ? "Reconnecting." : "Restart Pound's worker process.");
       }
-      // The first time that Pound sends no events, return false to force a reconnect. If another
-      // program's connection took over the events, reconnecting gets them back. After further
-      // failures, stay connected.
+      // If this is the first consecutive check that found no events, return false to force a
+      // reconnect. Pound sends events only to its newest connection, so reconnecting helps if
+      // another program has connected. If later checks also fail, stay connected.
       return consecutiveFailures > 1;
     }
     if (dump.proves()) {
@@ -394,10 +394,12 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /**
-   * Removes each session that the dump did not contain from the {@link Mirror}, the local copy of
-   * Pound's sessions. Removes nothing unless the dump confirmed that Pound still sends session
-   * events. A dump that ended by a timeout may be incomplete, so in that case only expired sessions
-   * are removed.
+   * Removes the sessions that the dump did not contain from the {@link Mirror}, the local copy of
+   * Pound's sessions.
+   *
+   * <p>Removes nothing unless Pound reported the dummy session that ssyncd wrote before the dump,
+   * which shows that Pound still sends session events. If the dump ended by a timeout, it may be
+   * incomplete, so only expired sessions are removed.
    */
   private void removeSessionsAbsentFromDump(Dump dump) {
     List<Mirrored> absent = List.of();

@@ -70,9 +70,9 @@ public record PoundLinkConfig(
    */
   public record BackOff(Duration least, Duration most) {
     /**
-     * The default backoff for reconnecting to Pound, from 20 ms to 2 s. The delays are short
-     * because a killed Pound worker restarts within 10 to 30 ms. The new worker listens for 2 s
-     * before it serves requests, so ssyncd can reconnect in that time.
+     * The default backoff for reconnecting to Pound, from 20 ms to 2 s. A killed Pound worker
+     * restarts within 10 to 30 ms, and starts to serve requests 2 s later. The short delays let
+     * ssyncd reconnect before the new worker serves its first request.
      */
     public static final BackOff DEFAULT = new BackOff(Duration.ofMillis(20), Duration.ofSeconds(2));
 

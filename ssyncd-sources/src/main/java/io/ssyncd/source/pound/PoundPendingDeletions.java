@@ -141,9 +141,9 @@ final class PoundPendingDeletions {
   }
 
   /**
-   * Returns the positions of the backends whose sessions Pound recently deleted from the given
-   * service. The set is cleared once none of the service's deletions is waiting to be submitted for
-   * replication.
+   * Returns the pound.cfg positions of the service's backends for which Pound has recently deleted
+   * a session. The set is cleared when the service has no more deletions waiting to be submitted
+   * for replication.
    */
   Set<Long> backendsOfDeletedSessions(Mirror.ServiceId service) {
     return backends.getOrDefault(service, Set.of());

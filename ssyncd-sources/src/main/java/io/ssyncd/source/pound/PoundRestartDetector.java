@@ -12,8 +12,8 @@ final class PoundRestartDetector {
   private @Nullable PeerProcess reportedAsReplacement;
 
   /**
-   * Remembers which Pound process is expected, so that any other process later counts as a restart.
-   * Called when this member starts to replicate Pound's sessions.
+   * Chooses the baseline Pound process. From now on, seeing any other process means that Pound was
+   * restarted. Called when this member starts to replicate Pound's sessions.
    *
    * @param connectedProcess the currently connected Pound process, or null
    * @param lastWrittenProcess the Pound process to which ssyncd last wrote the replicated sessions,
@@ -21,19 +21,18 @@ final class PoundRestartDetector {
    */
   void setBaselineProcessForRestartDetection(
       @Nullable PeerProcess connectedProcess, @Nullable PeerProcess lastWrittenProcess) {
-    // Normally, expect the Pound process to which ssyncd last wrote the replicated sessions. But if
-    // a restart was already reported for the connected process, expect that process, even if
-    // writing to it failed. This avoids reporting the same restart twice.
+    // The baseline is normally the Pound process to which ssyncd last wrote the replicated
+    // sessions. If the connected process was already reported as a restart, use that process
+    // instead, even if writing to it failed. Otherwise the same restart would be reported twice.
     boolean alreadyReported =
         connectedProcess != null && connectedProcess.equals(reportedAsReplacement);
     bound = lastWrittenProcess == null || alreadyReported ? connectedProcess : lastWrittenProcess;
   }
 
   /**
-   * Returns whether the given Pound process is the one whose sessions are being replicated, as
-   * chosen by {@link #setBaselineProcessForRestartDetection}. Any other process means that Pound
-   * was restarted. In that case, this method remembers the new process and returns false, and the
-   * caller must report the restart.
+   * Returns whether the given Pound process is the baseline process that {@link
+   * #setBaselineProcessForRestartDetection} chose. If it is not, Pound was restarted. This method
+   * then remembers the new process, and the caller must report the restart.
    */
   boolean checkSameProcessOrRecordRestart(PeerProcess process) {
     if (process.equals(bound)) {

@@ -36,9 +36,9 @@ record PoundServiceIdentity(
    * A string that identifies a service. Its hash can serve as the service's stable ID, an ID that
    * survives reordering of pound.cfg.
    *
-   * @param unnamedServiceTakesPrecedence true if the service has a name, but the string contains
-   *     only its request matching rules. If an unnamed service has the same rules, the ID then
-   *     refers to that unnamed service.
+   * @param unnamedServiceTakesPrecedence whether the ID refers to an unnamed service instead of
+   *     this one, if both have the same request matching rules. True if this service has a name but
+   *     the string contains only its rules.
    */
   record StableIdCandidate(String text, boolean unnamedServiceTakesPrecedence) {
     static StableIdCandidate withoutUnnamedServicePrecedence(String text) {

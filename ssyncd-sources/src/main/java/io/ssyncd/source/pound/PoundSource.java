@@ -48,9 +48,9 @@ public final class PoundSource implements SessionSource {
   private @Nullable StandbySessionPublisher standby;
 
   /**
-   * Prevents one step of the wall clock from triggering two rewrites of all sessions to Pound.
-   * Holds the wall clock's offset from cluster time when the last rewrite was requested, or is
-   * empty if no rewrite is needed. Only the worker thread uses this field.
+   * The wall clock's offset from cluster time when this source last requested a rewrite of all
+   * sessions to Pound. Empty if no rewrite is needed. Remembering the offset prevents a second
+   * request for the same clock step. Only the worker thread uses this field.
    */
   private OptionalLong rewriteRequestedAtError = OptionalLong.empty();
 
@@ -215,9 +215,9 @@ public final class PoundSource implements SessionSource {
    * pound.cfg. Positions are used if some member does not support stable IDs, or if the
    * configuration that Pound loaded is unknown.
    *
-   * <p>Positions work as long as pound.cfg has the same order on all members. If the order differs
-   * on a member, a session's position points to a backend with another address there, and that
-   * member rejects the session.
+   * <p>Positions work only if pound.cfg has the same order on all members. A member with a
+   * different order rejects a session, because the backend at the session's position does not have
+   * the address stored in the session.
    */
   private PoundKeyScheme selectKeyScheme() {
     Intake to;
@@ -307,8 +307,9 @@ public final class PoundSource implements SessionSource {
           continue; // Skip the session, because Pound has deleted it since this loop started.
         }
         if (session.dumpSequenceNumberWhenReported() < minDumpSequenceNumber) {
-          // Pound's latest dump lacked this session, so do not publish it now. Forget which version
-          // was last replicated, so that Pound's next event for the session is always published.
+          // Pound's latest dump lacked this session, so Pound may have deleted it. Do not publish
+          // it now. Forget which version was last submitted for replication, so that Pound's next
+          // event for the session is always published.
           session.setLastVersionSubmittedToCluster(null);
         } else {
           publisher.publishIfNewer(session, known, leftover && session.session().equals(found));

@@ -18,9 +18,8 @@ public final class PoundTimestampConverter {
   private static final int MAX_PAST_OFFSETS = 8;
 
   /**
-   * The tolerance for comparing a session timestamp with cluster time. A timestamp counts as being
-   * in the future only if it is ahead by more than this. The value equals the smallest wall-clock
-   * step that ssyncd corrects.
+   * How far a session's timestamp may be ahead of cluster time before it counts as being in the
+   * future. The value equals the smallest wall-clock step that ssyncd corrects.
    */
   private static final long TOLERANCE_MS = HostClock.LEAST_JUMP.toMillis();
 
@@ -62,9 +61,10 @@ public final class PoundTimestampConverter {
 
   /**
    * Converts a session's last-access time from this host's wall clock, which Pound uses, to cluster
-   * time. Normally the current offset between the two clocks is subtracted. If the result would be
-   * in the future, Pound recorded the time before the wall clock was set back, so an earlier offset
-   * is used instead.
+   * time. The conversion normally subtracts the current offset between the two clocks.
+   *
+   * <p>A result in the future means that the wall clock was set back after Pound recorded the time.
+   * The conversion then uses a remembered offset from before that step, if there is one.
    */
   synchronized HttpSession toClusterTime(HttpSession session) {
     long error = clockOffsetMs();
@@ -99,9 +99,9 @@ public final class PoundTimestampConverter {
   }
 
   /**
-   * Returns a copy of the session whose last-access time is moved back by the size of the wall
-   * clock's forward step. Such a step makes sessions look older to Pound, and the copy has the age
-   * that Pound sees. Small steps are ignored; see {@link #needsSessionRewriteAfterClockStep}.
+   * Returns a copy of the session that has the age that Pound sees. A forward step of the wall
+   * clock makes sessions look older to Pound, so the copy's last-access time is moved back by the
+   * size of the step. Small steps are ignored; see {@link #needsSessionRewriteAfterClockStep}.
    */
   public HttpSession subtractClockJumpFromLastAccess(HttpSession session) {
     return shiftLastAccess(session, -significantForwardClockJumpMs());

@@ -6,9 +6,14 @@ import jnr.posix.POSIXFactory;
 import jnr.posix.Passwd;
 
 /**
- * Checks that the process behind a Pound socket runs as a trusted user. The check is needed because
- * any user can create such a socket in {@code /tmp}. Root and the configured user are trusted. If
- * no user is configured, the daemon's own user and the user in pound.cfg take that user's place.
+ * Checks that the process behind a Pound socket runs as a trusted user, because any user can create
+ * such a socket in {@code /tmp}. These users are trusted:
+ *
+ * <ul>
+ *   <li>Root.
+ *   <li>The user in ssyncd's configuration, if one is set.
+ *   <li>If none is set, the daemon's own user and the user in pound.cfg.
+ * </ul>
  */
 final class PoundUserCheck {
   private static final POSIX POSIX = POSIXFactory.getPOSIX();

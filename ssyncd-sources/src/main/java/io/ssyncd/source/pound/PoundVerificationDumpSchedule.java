@@ -12,16 +12,17 @@ import org.jspecify.annotations.Nullable;
  */
 final class PoundVerificationDumpSchedule {
   /**
-   * If Pound holds more sessions than this, a standby does not routinely request a dump to verify
-   * its writes. A failover must wait for a running dump, and this limit keeps that wait well below
-   * one second.
+   * The largest number of sessions in Pound for which a standby routinely verifies its writes with
+   * a session dump. A failover must wait for a running dump, and a dump of this size takes well
+   * below one second.
    */
   private static final int MAX_SESSIONS_FOR_READ_BACK = 20_000;
 
   /**
-   * A standby routinely verifies its writes with a dump only if Pound holds at most about this many
-   * sessions for each session written since the last dump. The dump then costs Pound far less time
-   * than the writes did.
+   * The largest ratio of the sessions in Pound to the sessions written since the last dump at which
+   * a standby routinely verifies its writes with a dump. The first {@link #SMALL_FARM_SESSIONS}
+   * sessions in Pound are not counted. Up to this ratio, the dump costs Pound far less time than
+   * the writes did.
    */
   private static final int MAX_TOTAL_TO_SENT_RATIO = 4;
 
@@ -32,16 +33,17 @@ final class PoundVerificationDumpSchedule {
   private static final int SMALL_FARM_SESSIONS = 1_000;
 
   /**
-   * The minimum time between session dumps if Pound holds more than {@link #SMALL_FARM_SESSIONS}
-   * sessions. With more frequent dumps, a standby could not write new sessions to its Pound as fast
-   * as they arrive.
+   * The minimum time between routine session dumps if Pound holds more than {@link
+   * #SMALL_FARM_SESSIONS} sessions. More frequent dumps would leave a standby too little time to
+   * write new sessions to its Pound as fast as they arrive.
    */
   private static final Duration MIN_SPACING = Duration.ofSeconds(10);
 
   /**
-   * A lower bound for the time between two of Pound's sweeps, which remove expired sessions. Pound
-   * sweeps every 60 to 120 s, depending on its {@code Alive} setting; see thr_timer in Pound's
-   * svc.c.
+   * The earliest time after one of Pound's sweeps of expired sessions at which the next sweep is
+   * expected. Routine dumps are avoided while a sweep is expected, because a dump during a sweep
+   * can crash Pound. Pound sweeps every 60 to 120 s, depending on its {@code Alive} setting; see
+   * thr_timer in Pound's svc.c.
    */
   private static final Duration EARLIEST_NEXT_SWEEP = Duration.ofSeconds(55);
 
@@ -57,8 +59,9 @@ final class PoundVerificationDumpSchedule {
   }
 
   /**
-   * Records that Pound deleted an unexpired session, for example after a backend failure. Pound may
-   * have deleted more sessions during a write without reporting them.
+   * Makes a session dump due, because Pound deleted an unexpired session, for example after a
+   * backend failure. The dump reveals any further deletions that Pound did not report while ssyncd
+   * was writing to it.
    */
   synchronized void onSessionDeletedBeforeExpiry() {
     lostSessions = true;

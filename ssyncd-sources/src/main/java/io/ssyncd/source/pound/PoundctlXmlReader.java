@@ -96,9 +96,9 @@ final class PoundctlXmlReader extends Reader {
   }
 
   /**
-   * Escapes an XML attribute value, which starts after {@code startDelimiter} and ends at the last
-   * occurrence of {@code endDelimiter}. The last occurrence is used because a session key may
-   * itself contain that delimiter.
+   * Returns the text with one XML attribute value escaped. The value starts after {@code
+   * startDelimiter}. It ends at the last occurrence of {@code endDelimiter} rather than the first,
+   * because a session key may itself contain that delimiter.
    */
   private static String escapeAttribute(String text, String startDelimiter, String endDelimiter) {
     int begin = text.indexOf(startDelimiter) + startDelimiter.length();

@@ -100,11 +100,13 @@ final class SessionChangePublisher {
 
   /**
    * Starts submitting Pound's session changes for replication. Call this method before comparing
-   * all of Pound's sessions with the replicated state.
+   * all of Pound's sessions with the replicated state, so that no change during the comparison is
+   * missed.
    *
    * @param newKeyScheme converts Pound's session keys to the keys of replicated sessions
-   * @return an ID to pass to {@link #isStillPublishingInGeneration} later; null if replication is
-   *     stopped, the ingest queue is full or Pound was restarted
+   * @return an ID with which {@link #isStillPublishingInGeneration} detects that publishing was
+   *     restarted or stopped. Null if publishing cannot start, because replication is stopped, the
+   *     ingest queue is full or Pound was restarted.
    */
   @Nullable Long startPublishingAndReturnGeneration(PoundKeyScheme newKeyScheme) {
     if (state != State.WAITING && state != State.REPORTING) {
@@ -124,8 +126,8 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Returns whether publishing is active and has not been reset since the caller started it. Each
-   * call of {@link #restartOrStopPublishing} resets it.
+   * Returns whether publishing is active and {@link #restartOrStopPublishing} has not been called
+   * since the caller started publishing.
    *
    * @param expectedGeneration the ID that {@link #startPublishingAndReturnGeneration} returned to
    *     the caller
@@ -149,8 +151,13 @@ final class SessionChangePublisher {
   /**
    * Publishes a session from the local Pound if it is newer than the replicated version.
    *
-   * <p>Two kinds of sessions are skipped until they next change: existing sessions under {@code
-   * http.adopt = never}, and sessions that the cluster has already deleted.
+   * <p>These sessions are skipped until they next change:
+   *
+   * <ul>
+   *   <li>With the setting {@code http.adopt = never}, sessions that Pound already held when this
+   *       member became leader.
+   *   <li>Sessions that the cluster has already deleted.
+   * </ul>
    *
    * @param replicatedVersion the replicated version, or null if there is none
    * @param deletedByCluster whether the cluster has deleted the session although Pound still holds

@@ -8,10 +8,12 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The sessions that ssyncd wrote to Pound since Pound's last session dump. Pound sends no events
- * for them, so they are missing from ssyncd's copy of the sessions that Pound reported ({@link
- * Mirror}). A large farm is rarely dumped, so this set may contain all of its sessions.
- * Thread-safe. Programs outside ssyncd should not use this class.
+ * The sessions that ssyncd has written to Pound since Pound's last session dump. Thread-safe.
+ * Programs outside ssyncd should not use this class.
+ *
+ * <p>These sessions are tracked separately because Pound sends no events for them, and the {@link
+ * Mirror} contains only sessions that Pound has reported. A large farm is rarely dumped, so this
+ * set may contain all of that farm's sessions.
  */
 public final class SessionsWrittenSinceDump {
   private static final int MIN_ADDED_PER_PRUNING = 10_000;

@@ -50,10 +50,10 @@ public final class ShownPlace {
   /**
    * Returns the command output fields that identify a Pound service.
    *
-   * @param listener the listener's index in this host's Pound, or else its ID in the replicated
-   *     session
-   * @param service the service's index in this host's Pound, or else its ID in the replicated
-   *     session
+   * @param listener the listener's local index if {@code here} is true; otherwise its ID in the
+   *     replicated session
+   * @param service the service's local index if {@code here} is true; otherwise its ID in the
+   *     replicated session
    * @param port the listener's port, or null if it is unknown
    * @param name the service's name; an empty name is output as null
    * @param here whether this host's Pound has the service

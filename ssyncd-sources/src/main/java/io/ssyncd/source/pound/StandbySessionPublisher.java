@@ -64,9 +64,9 @@ final class StandbySessionPublisher {
     if (mirrored.versionReplacedByLastPoundEvent() == null && sent == null) {
       created.onCreated(replicatedForm.key(), session.lastAccessMs());
     }
-    // Bypass the update rate limit for a session that a client recently created on this standby. A
-    // skipped update would leave the replicated session older than the copy in this standby's
-    // Pound.
+    // Last-access updates are normally throttled. Publish every update of a session that a client
+    // recently created on this standby, so that the replicated session is not older than the copy
+    // in this standby's Pound.
     if (created.wasCreatedRecently(replicatedForm.key(), session.lastAccessMs())
         || shouldPublish(mirrored)) {
       intake.offer(replicatedForm);

@@ -3,13 +3,13 @@ package io.ssyncd.source.pound;
 import java.time.Duration;
 
 /**
- * Throttles the replication of a session's last-access time to one update per interval. The
- * interval is a fraction of the service's TTL, which is precise enough for stickiness. Without
+ * Throttles the replication of a session's last-access time to one update per interval. Without
  * throttling, 100,000 busy sessions would cause 100,000 changes per second.
  *
- * <p>If the TTL is known, the interval is capped at half of the TTL or one second, whichever is
- * longer. Without that cap, the replicated time could become so old that a new leader would expire
- * a busy session.
+ * <p>The interval is a fraction of the service's TTL, which is precise enough for stickiness. It is
+ * raised to {@code least}, but not beyond half of the TTL or one second, whichever is longer. With
+ * a longer interval, the replicated time could become so old that a new leader would expire a busy
+ * session.
  *
  * @param least the minimum interval between replicated updates of a session
  * @param fraction the divisor of the TTL that gives the interval, such as 20 for one twentieth; at

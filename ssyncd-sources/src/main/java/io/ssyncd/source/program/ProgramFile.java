@@ -8,9 +8,12 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * Checks whether an external program is safe to run. The daemon usually runs as root, so it refuses
- * a program that every local user can modify or replace. A program that only some other users can
- * modify is allowed; see {@link Strangers}. Check before each run, because permissions can change.
+ * Checks whether an external program is safe to run. Check before each run, because permissions can
+ * change.
+ *
+ * <p>A program is refused if every local user can modify or replace it, because the daemon usually
+ * runs it as root. A program that only certain other users can modify is still allowed; see {@link
+ * Strangers}.
  */
 public final class ProgramFile {
   private ProgramFile() {}

@@ -50,8 +50,9 @@ final class CachedRecentRow {
   }
 
   /**
-   * Records that this row is the kernel's copy of the replicated {@code entry}. The row's timestamp
-   * is the time at which the row was written, not the time of the client's last packet.
+   * Records that ssyncd restored this row from the replicated {@code entry}, and that the kernel
+   * stamped the row with the time of the restore. The row therefore looks newer than the client's
+   * last packet.
    */
   void markRestoredWithoutOriginalTimestamp(RecentEntry entry) {
     written = entry;
@@ -68,8 +69,9 @@ final class CachedRecentRow {
   }
 
   /**
-   * Stops ssyncd from deleting this row when the replicated entry that it was restored from
-   * expires. From now on, the row's timestamp in the kernel determines its expiry.
+   * Cancels ssyncd's own expiry of this row. A restored row carries the time of the restore, so
+   * ssyncd normally deletes the row itself when the replicated entry expires. After this call, only
+   * the row's timestamp in the kernel determines its expiry.
    */
   void stopExpiringWithReplicatedEntry() {
     hasWriteTimestamp = false;

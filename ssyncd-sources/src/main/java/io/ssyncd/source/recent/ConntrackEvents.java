@@ -48,8 +48,8 @@ final class ConntrackEvents {
   private static final long BACKOFF_RESET_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   /**
-   * The length of conntrack's startup period. Output during this period may be an error message, so
-   * only later output proves that conntrack works.
+   * How long conntrack must have been running before its output proves that it works. Earlier
+   * output may be an error message from a failed start.
    */
   private static final long STARTUP_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(5);
 

@@ -10,9 +10,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Deletes expired xt_recent entries from the replicated state. An entry is deleted only if the
- * local kernel table no longer holds it. The kernel table lacks an expired entry if ssyncd removed
- * the entry on expiry, or never wrote it because it was too old.
+ * Deletes expired xt_recent entries from the replicated state once the local kernel table no longer
+ * holds them. An expired entry is absent from the kernel if ssyncd removed it there on expiry, or
+ * never wrote it because it was too old.
  *
  * <p>Only existing tables with a configured entry lifetime are checked. Each poller has its own
  * instance; not thread-safe.

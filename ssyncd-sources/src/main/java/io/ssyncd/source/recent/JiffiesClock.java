@@ -16,10 +16,12 @@ import org.slf4j.LoggerFactory;
  * Converts between the kernel's tick counter (jiffies) and this host's clocks. Thread-safe.
  *
  * <p>Jiffies advance at the same rate as CLOCK_MONOTONIC, so a conversion needs only the offset
- * between the two. Calibration measures that offset to within 0.2 ms: it reads the counter many
- * times and keeps the reading that is closest to the start of a tick. Later readings verify and
- * refine the offset. Computing the offset from a kernel constant or the boot time was up to 252 ms
- * off.
+ * between the two. The offset is measured, because computing it from a kernel constant or the boot
+ * time gave errors of up to 252 ms.
+ *
+ * <p>The measurement, called calibration, is accurate to 0.2 ms. It reads the counter many times
+ * and keeps the reading that is closest to the start of a tick. Later readings verify and refine
+ * the offset.
  *
  * <p>Calibration takes 20 to 350 ms. It runs on the first call, and again one minute after a clock
  * jump. Other calls take up to 0.2 ms.
@@ -31,8 +33,8 @@ public final class JiffiesClock {
   static final int READINGS = 50;
 
   /**
-   * How far, beyond one tick, the kernel's jiffies counter may lag behind the value that the
-   * calibration predicts. A larger lag suggests a clock jump.
+   * The tolerance for a jiffies counter that is behind its predicted value. A lag of more than one
+   * tick plus this tolerance suggests a clock jump.
    */
   private static final long MAX_LAG_NANOS = 50_000_000;
 
@@ -171,8 +173,8 @@ public final class JiffiesClock {
 
   /**
    * Throws {@link InterruptedException} if this thread was interrupted. An interrupt closes the
-   * file from which the jiffies counter is read, and the resulting I/O error must not be reported
-   * as an unreadable counter.
+   * file from which the jiffies counter is read, which causes an I/O error. Without this check,
+   * that error would wrongly be reported as an unreadable counter.
    */
   private static void throwIfInterrupted(IOException failure) throws InterruptedException {
     if (Thread.interrupted()) {
@@ -208,8 +210,8 @@ public final class JiffiesClock {
     OptionalLong sinceBoot = JiffyLengthEstimator.estimateFromUptime(first, width);
     long tick = sinceBoot.isPresent() ? sinceBoot.getAsLong() : measureTickNanos(reader, first);
     Calibration result = new Calibration(reader, tick, first);
-    // Spread the readings of the jiffies counter over two ticks, so that some fall just after the
-    // counter is incremented. Those readings give the most precise calibration.
+    // Calibration looks for the instant at which a tick starts. Spread the readings of the jiffies
+    // counter over two ticks, so that some of them fall just after the start of a tick.
     long pause = Math.max(0, 2 * tick / READINGS - 200_000);
     JiffiesReader.Reading last = first;
     long lastReadStartNanos = first.sampledAtNanos();
@@ -229,9 +231,9 @@ public final class JiffiesClock {
         beginOfSecondHalf = Math.min(beginOfSecondHalf, result.estimateNanoTimeAtBaseJiffies(next));
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
-        // A new tick started between the previous reading of the jiffies counter and this one. The
-        // tick's start time is therefore known to within the time between the two readings, which
-        // limits the calibration error.
+        // The counter changed, so a tick started between the previous reading and this one.
+        // Calibration looks for the start of a tick, so its error is at most the time between these
+        // two readings.
         result.errorNanos = Math.min(result.errorNanos, next.sampledAtNanos() - lastReadStartNanos);
       }
       last = next;
@@ -293,9 +295,9 @@ public final class JiffiesClock {
     }
 
     /**
-     * Estimates the {@link System#nanoTime()} at which the first tick of the calibration ({@code
-     * baseJiffies}) began. The estimate can be too late but never too early, because a reading is
-     * always taken after its tick has begun.
+     * Estimates the {@link System#nanoTime()} at which the jiffies counter reached {@code
+     * baseJiffies}, by subtracting the elapsed ticks from the reading's time. The estimate can be
+     * too late but never too early, because a reading is always taken after its own tick has begun.
      */
     private long estimateNanoTimeAtBaseJiffies(JiffiesReader.Reading reading) {
       return reading.sampledAtNanos() - width.since(reading.jiffies(), baseJiffies) * tick;

@@ -52,12 +52,12 @@ public final class JiffiesMoment {
   }
 
   /**
-   * Returns the value of the kernel's jiffies counter when it was last actually read, at most 0.1 s
-   * before this instant. The kernel never assigns a smaller timestamp afterwards.
+   * Returns the last value that was read from the kernel's jiffies counter, at most 0.1 s before
+   * this instant. Every timestamp that the kernel assigns later is at least this value.
    *
-   * <p>In contrast, {@link #jiffies} is extrapolated from the monotonic clock. It can be ahead of
-   * the real counter while the CPU that updates the counter is idle or descheduled, as in virtual
-   * machines.
+   * <p>{@link #jiffies} gives no such guarantee, because it is extrapolated from the monotonic
+   * clock. The real counter falls behind while the CPU that updates it is idle or descheduled, as
+   * in virtual machines.
    */
   public long observed() {
     return observed;

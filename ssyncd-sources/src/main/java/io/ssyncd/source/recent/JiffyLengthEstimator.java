@@ -24,9 +24,9 @@ final class JiffyLengthEstimator {
   private static final double WRAP_SECONDS = 300;
 
   /**
-   * The uptime must differ from {@link #WRAP_SECONDS} by at least this many seconds for the tick
-   * length to be estimated. The estimate divides by that difference, which can be off by 0.25 s, so
-   * a small difference would make it inaccurate.
+   * The tick length is not estimated while the uptime is within this many seconds of {@link
+   * #WRAP_SECONDS}. The estimate divides by the difference between those two times. That difference
+   * can be off by 0.25 s, so a small difference would give an inaccurate result.
    */
   private static final double NEAR_WRAP_SECONDS = 30;
 
@@ -35,8 +35,14 @@ final class JiffyLengthEstimator {
   private JiffyLengthEstimator() {}
 
   /**
-   * Estimates the tick length from a single reading and the uptime. Returns empty on a 32-bit
-   * kernel, when the counter is near 2^32, or if the result matches no known tick rate.
+   * Estimates the tick length from one reading of the jiffies counter and the uptime. Returns empty
+   * in these cases:
+   *
+   * <ul>
+   *   <li>The kernel is 32-bit.
+   *   <li>The uptime is too close to {@link #WRAP_SECONDS} for an accurate estimate.
+   *   <li>The result matches no known tick rate.
+   * </ul>
    */
   static OptionalLong estimateFromUptime(JiffiesReader.Reading reading, JiffiesWidth width) {
     double seconds = reading.sampledAtNanos() / 1e9 - WRAP_SECONDS;

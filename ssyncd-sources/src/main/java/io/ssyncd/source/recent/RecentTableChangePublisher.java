@@ -128,8 +128,8 @@ final class RecentTableChangePublisher {
   private boolean deleteOrForgetRowsMissingFromFirstScan(List<CachedRecentRow> missingRows) {
     if (table.isTruth()) {
       // Polling has restarted, and deletions submitted before the restart may never have been
-      // committed. Reset the missed-scan counters, so that those deletions are submitted again once
-      // enough scans have missed the rows.
+      // committed. A deletion is submitted once its row has been missing from enough scans. Reset
+      // that count for each row, so that the deletion is submitted again.
       missingRows.forEach(gone -> gone.missedScans = 0);
       return publishDeletionsOfRowsMissingFromKernel(missingRows);
     }

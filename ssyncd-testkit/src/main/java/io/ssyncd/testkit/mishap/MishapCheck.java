@@ -99,9 +99,9 @@ final class MishapCheck {
             !scenario.hasPersistentFault()
                 && anyHealthy.holds()
                 && testbed.traffic().probeClientsAndReturnFirstError().isEmpty();
-    // If all faults are transient, first wait for the cluster to recover. On a slow host, the
-    // cluster would otherwise still be unhealthy, and the failover check that follows would be
-    // skipped.
+    // If all faults are transient, first give the cluster time to recover. The failover check that
+    // follows runs only if a member reports a healthy status. Without this wait, a slow host would
+    // skip that check.
     if (scenario.hasPersistentFault() || !Wait.until(SELF_HEALING_LIMIT, recovered)) {
       boolean unused = Wait.until(CONDITION_LIMIT, () -> !anyHealthy.holds() || recovered.holds());
     }

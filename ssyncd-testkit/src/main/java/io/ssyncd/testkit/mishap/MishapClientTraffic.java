@@ -31,12 +31,17 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Simulates clients that reach the Pound, nftables and xt_recent farms through the VIP, with one
- * connection for each request. "Regular" clients are long-lived and send requests continuously.
- * "New" clients send one request when they are created, and further requests only in {@link
- * #probeClientsAndReturnFirstError}. Times are readings of {@link System#nanoTime}.
+ * connection for each request. Times are readings of {@link System#nanoTime}. There are two kinds
+ * of clients:
  *
- * <p>A thread inherits the network namespace of its creator, so only threads inside the clients'
- * namespace may submit work to the thread pool.
+ * <ul>
+ *   <li>A regular (long-lived) client sends requests continuously.
+ *   <li>A new (temporary) client sends one request when it is created, and further requests only in
+ *       {@link #probeClientsAndReturnFirstError}.
+ * </ul>
+ *
+ * <p>Only threads inside the clients' network namespace may submit work to the thread pool, because
+ * a new pool thread inherits the namespace of the thread that creates it.
  */
 final class MishapClientTraffic implements AutoCloseable {
   static final int REGULAR_CLIENTS_PER_KIND = 30;
@@ -52,8 +57,9 @@ final class MishapClientTraffic implements AutoCloseable {
   private static final int PARALLEL_REQUESTS = 6;
 
   /**
-   * The maximum number of new clients of the xt_recent farm. The limit keeps each of the four
-   * xt_recent tables below the kernel's default capacity of 100 entries.
+   * The maximum number of new clients of the xt_recent farm. The clients are spread randomly over
+   * four xt_recent tables, one for each backend. This limit keeps each table below the kernel's
+   * default capacity of 100 entries.
    */
   private static final int MAX_NEW_RECENT_CLIENTS = 180;
 

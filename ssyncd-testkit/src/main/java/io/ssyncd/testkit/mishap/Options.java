@@ -46,8 +46,9 @@ record Options(
   /** The CPU time that the simulated Pound spends on each session that is written to it. */
   enum SessionWriteCpuCost {
     /**
-     * Makes the Pound simulator use as much CPU time per written session as the real Pound 2.8a.15.
-     * The real Pound is slow because it copies its entire receive buffer for each session.
+     * The simulator spends as much CPU time on each session that ssyncd writes as the real Pound
+     * 2.8a.15 does. Such writes are slow in the real Pound, because it copies its entire receive
+     * buffer for each session.
      */
     POUND,
     NONE

@@ -72,8 +72,8 @@ final class DatasetWorkload implements Workload {
                   .findValuesAsText("name"))
           .as("catalogue on %s", member.name())
           .containsExactlyElementsOf(generations.keySet());
-      // Require only the newest dataset snapshot on each member's disk. A member that was down
-      // never receives the snapshots that were taken in the meantime.
+      // Each member must have the newest dataset snapshot on disk, but may lack older ones. A
+      // member never receives the older snapshots that were taken while it was down.
       assertThat(testbed.listFilesOfDatasetSnapshots(member, generations.keySet()))
           .as("generations on the disk of %s", member.name())
           .containsKey(newest)

@@ -36,8 +36,9 @@ final class RecentTableRecordStore implements RecordStore {
   }
 
   /**
-   * Adds two IPv4 entries and one IPv6 entry to the member's xt_recent tables. Call this at most 50
-   * times, because a table holds only 100 entries by default.
+   * Adds two entries to the member's IPv4 xt_recent table and one entry to its IPv6 table. Call
+   * this at most 50 times, because the IPv4 table then reaches the kernel's default capacity of 100
+   * entries.
    */
   @Override
   public Set<String> addTestRecords(DaemonMember member, int round) {

@@ -180,8 +180,8 @@ public final class UpgradeDrill implements AutoCloseable {
       throw new AssertionError(member.name() + " exited with " + exit + member.describe());
     }
     DaemonMember leader = cluster.awaitLeader();
-    // Change all replicated state except the file set while the member is stopped. Publishing a
-    // file set version would wait 10 s for the stopped member.
+    // While the member is stopped, change all replicated state except the file set. The file set is
+    // skipped because publishing a new version would wait 10 s for the stopped member.
     applyWorkloadChangesExceptFileSet(leader);
     install(member, release);
     member.start();

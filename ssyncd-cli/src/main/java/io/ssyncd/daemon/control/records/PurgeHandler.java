@@ -78,11 +78,11 @@ public final class PurgeHandler implements ControlHandler {
   }
 
   /**
-   * Returns the kernel tables and maps from which ssyncd cannot delete the purged entries, so that
-   * the response can list them for the operator.
+   * Returns the affected kernel tables and maps in which ssyncd cannot delete entries. The purged
+   * entries remain there, so the response lists these tables and maps for the operator.
    *
-   * <p>Pound farms are not included, although Pound also keeps purged sessions until they expire.
-   * The manual documents that limitation.
+   * <p>Pound also keeps purged sessions until they expire. Pound farms are not listed, because the
+   * manual documents that limitation.
    */
   private static List<Scope> findKernelTablesWithoutDeleteSupport(
       PurgeReport report, ConfiguredRecordKinds kinds) {

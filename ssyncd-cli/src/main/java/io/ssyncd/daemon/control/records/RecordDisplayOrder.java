@@ -43,9 +43,9 @@ final class RecordDisplayOrder {
    *
    * @param secretKeyAlias the alias that is shown in place of a secret session key, or null if the
    *     key itself is shown
-   * @param key the record's key, rewritten to identify the Pound service as the local pound.cfg
-   *     does. Replicated keys may identify one service by name or by position, and would otherwise
-   *     sort inconsistently.
+   * @param key the record's key, converted to identify the Pound service as the local pound.cfg
+   *     does. Without the conversion, keys that identify a service by name would sort apart from
+   *     keys that identify the same service by position.
    */
   private record SortableRecord(
       @Nullable String secretKeyAlias, SessionKey key, SessionRecord record)
@@ -89,9 +89,10 @@ final class RecordDisplayOrder {
   /** Groups records by Pound service or by table, in display order. No group is empty. */
   static Collection<List<SessionRecord>> groupByService(
       Collection<SessionRecord> records, RecordJsonConverter converter) {
-    // Group the records in two passes. This first pass groups them by the service identifier stored
-    // in each record. The second pass looks up each identifier in the local proxy configuration,
-    // which then costs one lookup per group instead of one per session.
+    // Group the records in two passes, so that the local proxy configuration is searched once per
+    // group instead of once per session. The first pass groups by the service identifier in each
+    // record. The second pass looks up each identifier, and merges the groups that belong to the
+    // same service.
     Map<RecordGroupKey, List<SessionRecord>> byStoredService = new HashMap<>();
     for (SessionRecord record : records) {
       SessionKey key = record.key();

@@ -82,8 +82,8 @@ public final class RecordQueryHandlers {
   /**
    * Returns the session count of each Pound service, in the order of {@code ssyncdctl show}.
    *
-   * @param sessionCountsBySampleSession the size of each group of sessions, keyed by one session of
-   *     the group
+   * @param sessionCountsBySampleSession one entry for each group of sessions that share a service.
+   *     The key is one session of the group, and the value is the number of sessions in the group.
    */
   static List<ObjectNode> sessionCountsPerPoundService(
       Map<SessionRecord, Integer> sessionCountsBySampleSession, RecordJsonConverter converter) {

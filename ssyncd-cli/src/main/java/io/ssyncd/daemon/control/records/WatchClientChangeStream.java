@@ -61,9 +61,9 @@ final class WatchClientChangeStream implements TableListener {
   /**
    * Creates a change stream for one client.
    *
-   * <p>A deletion is not sent if the session still exists under another key. For example, a key
-   * that refers to its Pound service by position in pound.cfg may be replaced by one that uses the
-   * service's name.
+   * <p>A session's key can change. For example, a key that identifies the Pound service by its
+   * position in pound.cfg may be replaced by a key with the service's name. The stream omits the
+   * deletion of the old key, because the session still exists.
    *
    * @param filter selects the changes to send
    * @param redactor hides secret session keys

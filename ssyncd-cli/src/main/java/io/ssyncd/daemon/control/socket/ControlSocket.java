@@ -187,8 +187,9 @@ public final class ControlSocket implements AutoCloseable {
       if (line.isEmpty()) {
         return;
       }
-      // Refuse the client only if the connection limit was exceeded at accept time, is still
-      // exceeded now, and no long-running stream can be closed to free a slot.
+      // If this client exceeded the connection limit when it was accepted, check the limit again,
+      // because other clients may have left. If the limit is still exceeded, close the oldest
+      // stream, such as "ssyncdctl watch". Refuse the client only if there is no stream to close.
       if (!wasWithinConnectionLimitAtAccept
           && !isConnectionCountWithinLimit()
           && !closeOldestStreamingConnection()) {

@@ -82,8 +82,11 @@ public final class SegmentPreallocator implements AutoCloseable {
 
   /**
    * Returns the end offset of the last block with non-zero bytes, or {@code startOffset} if the
-   * rest of the file is zero. The file is read backwards to avoid kernel read-ahead. Read-ahead
-   * caches the file in large units, and every later sync would have to write back an entire unit.
+   * rest of the file is zero.
+   *
+   * <p>The file is read backwards, because reading forwards would trigger kernel read-ahead.
+   * Read-ahead caches the file in large units. After a small append, each sync would then have to
+   * write an entire unit to disk.
    */
   private long findEndOfLastNonZeroBlock(Path file, long startOffset) throws IOException {
     ByteBuffer read = ByteBuffer.allocateDirect(READ_BYTES);

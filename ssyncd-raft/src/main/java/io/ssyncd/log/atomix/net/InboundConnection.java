@@ -181,8 +181,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private void handleHandshake(ChannelHandlerContext context, HandshakeRequest handshake) {
     JoinService activeJoinService = joinService.get();
     if (activeJoinService != null && handshake.isJoinRequest()) {
-      // A join request needs no member handshake, so the join request handler takes over. The
-      // handshake timer then closes the connection without logging a warning.
+      // A host that asks to join is not a member yet, so skip the membership checks and pass the
+      // connection to the join request handler. The handshake timer keeps running and later closes
+      // the connection. This flag stops the timer from logging a warning.
       handshakeAbandoned = true;
       context.pipeline().replace("split", "frames", newFrameDecoder());
       var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));
@@ -246,9 +247,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
           ? HandshakeResponse.rejection(reason)
           : HandshakeResponse.clusterDissolvedRejection(reason);
     }
-    // The peer's IP address is normally checked against the allowlist when the connection is
-    // accepted. While join requests are enabled, any host may connect, so the check is made here
-    // instead.
+    // Check the peer's IP address against the allowlist if join requests are enabled. Any host may
+    // connect in that case, so the usual check was skipped when the connection was accepted.
     HandshakeResponse addressRejection =
         joinService.get() == null ? null : allowlist.rejectionIfAddressNotAllowed(channel);
     if (addressRejection != null) {

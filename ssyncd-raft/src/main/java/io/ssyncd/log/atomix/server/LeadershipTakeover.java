@@ -125,8 +125,8 @@ public final class LeadershipTakeover {
     if (context.getRole() != RaftServer.Role.FOLLOWER) {
       return failWithLogUnavailable("an election is in progress");
     }
-    // Start the election. This begins a new term and clears the known leader, so any leader that is
-    // reported afterwards has won an election since this call.
+    // Start the election. This begins a new term and clears the known leader. The wait below
+    // therefore cannot mistake the previous leader for the winner.
     context.transition(RaftServer.Role.CANDIDATE);
     return awaitAnyLeaderElected(deadlineNanos)
         .thenComposeAsync(this::failUnlessElected, context.getThreadContext());

@@ -38,8 +38,8 @@ public final class AckRecordingDisk implements LogSyncer.FsyncTarget {
 
   /**
    * If fsync is disabled, stores the log's last index as the highest index that this member has
-   * acknowledged. The entries may not be on disk, so the stored index does not guarantee that they
-   * survive a power failure.
+   * acknowledged. A startup check uses that index to detect lost entries. Without fsync, a power
+   * failure can still lose entries up to that index.
    */
   public void storeLastIndexAsAckedIfFsyncDisabled() throws IOException {
     if (disk == null) {

@@ -49,10 +49,10 @@ public final class IndexedRaftLog extends RaftLog {
     long segmentStart = journal.getCompactableIndex(index);
     SegmentedJournalReader<RaftLogEntry> reader = journal.openReader(segmentStart);
     if (index > reader.getNextIndex()) {
-      // Position the reader directly at the requested entry, to avoid decoding all earlier entries
-      // of the segment. The per-segment reader can do this, because its reset method looks up the
-      // entry's file offset. That reader is private, and Atomix itself uses the lookup only to move
-      // backwards.
+      // Jump to the requested entry instead of decoding all earlier entries of the segment.
+      // Atomix's reader wraps a private reader for the current segment, whose reset method looks up
+      // the entry's file offset. Atomix uses that lookup only to move backwards, so call the
+      // private reader through reflection.
       ((JournalReader<?>) readPrivateField(SegmentedJournalReader.class, "currentReader", reader))
           .reset(index);
     }

@@ -13,8 +13,8 @@ public final class LogEndTracker {
   /**
    * The position at which the Raft log ends.
    *
-   * @param term the term of the last log entry; a truncation does not lower this value, so it may
-   *     then be higher
+   * @param term the term of the most recently written entry. A truncation does not lower this
+   *     value, so it can exceed the term of the last remaining entry.
    * @param index the index of the last log entry
    */
   record Position(long term, long index) {}

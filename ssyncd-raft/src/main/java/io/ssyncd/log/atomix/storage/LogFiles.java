@@ -136,9 +136,9 @@ public final class LogFiles {
         .withStorageLevel(StorageLevel.MAPPED)
         .withMaxSegmentSize(segmentBytes)
         .withMaxEntrySize(MAX_ENTRY_BYTES)
-        // With dynamic compaction, Atomix skips its automatic snapshots under high load, unless the
-        // disk is almost full. ServerContext always reports high load, so that ssyncd can take the
-        // snapshots itself.
+        // Suppress Atomix's automatic snapshots, because ssyncd takes the snapshots itself. With
+        // dynamic compaction, Atomix skips them under high load, and ServerContext always reports
+        // high load. Atomix still takes a snapshot if the disk is almost full.
         .withDynamicCompaction(true)
         .withFreeDiskBuffer(MINIMAL_FREE_RATIO)
         .withFreeMemoryBuffer(MINIMAL_FREE_RATIO)

@@ -24,8 +24,8 @@ public final class ReaderSafeCompaction {
    */
   public static void compact(RaftContext context, CompactedSegments compactedSegments, long index)
       throws IOException {
-    // Move every log reader out of the segments that will be deleted. A reader that has finished a
-    // segment moves to the next segment when it checks whether another entry exists.
+    // Move every log reader out of the segments that will be deleted. Calling hasNext() is enough,
+    // because it moves a reader that has finished one segment to the next segment.
     moveReaderToSegmentOfNextEntry(context.getLogReader());
     for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
       moveReaderToSegmentOfNextEntry(member.getLogReader());

@@ -192,9 +192,9 @@ public final class SnapshotTaker {
     long index = context.getLastApplied();
     Snapshot current = context.getSnapshotStore().getCurrentSnapshot();
     if (current != null && index <= current.index()) {
-      // Skip the snapshot, because the current one already covers the last applied index. A new one
-      // could even hold older state, because Atomix loads a snapshot from the leader only when it
-      // applies the next entry.
+      // Skip the snapshot, because the current snapshot already covers the last applied index. A
+      // new snapshot could even hold older state than the current one. If the current one came from
+      // the leader, Atomix loads it into the state machine only when it applies the next entry.
       executeUnlessStopped(this::onSnapshotAlreadyUpToDate, context.getThreadContext());
       return;
     }
