@@ -1,7 +1,7 @@
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.GenerationName;
-import io.ssyncd.data.disk.DatasetDrivers;
+import io.ssyncd.data.disk.DatasetDriverFactory;
 import java.io.IOException;
 import java.util.Locale;
 import java.util.Set;
@@ -16,21 +16,21 @@ final class InUnit {
     DatasetDriver to = open(words[0], words[2]);
     if (words[3].equals("copy")) {
       from.takeSnapshot(FIRST, null);
-      to.pullSnapshot(FIRST, from.offerSnapshotForTransfer(FIRST), 1);
+      to.pullSnapshot(FIRST, from.createSnapshotOffer(FIRST), 1);
       return;
     }
     from.makeUnavailableToApplications(1);
     from.takeSnapshot(LAST, FIRST);
     from.convertLiveDatasetToReplica(1);
-    to.pullSnapshot(LAST, from.offerSnapshotForTransfer(LAST), 1);
-    to.prepareToPromoteReplica(LAST, 1);
+    to.pullSnapshot(LAST, from.createSnapshotOffer(LAST), 1);
+    to.beginPromotionAndGetLiveDatasetId(LAST, 1);
     to.makeAvailableToApplications(1);
     to.pruneSnapshots(Set.of(FIRST), Set.of(FIRST));
   }
 
   private static DatasetDriver open(String kind, String top) throws IOException {
     Dataset.FileSystem system = Dataset.FileSystem.valueOf(kind.toUpperCase(Locale.ROOT));
-    DatasetDriver driver = DatasetDrivers.create(new Dataset("www", system, top + "/www", top + "/copies"));
+    DatasetDriver driver = DatasetDriverFactory.create(new Dataset("www", system, top + "/www", top + "/copies"));
     driver.checkHostRequirements();
     driver.recoverInterruptedOperations(1);
     return driver;

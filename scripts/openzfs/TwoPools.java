@@ -5,7 +5,7 @@ import io.ssyncd.data.Dataset;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.SnapshotOffer;
 import io.ssyncd.data.DatasetSnapshot;
-import io.ssyncd.data.disk.DatasetDrivers;
+import io.ssyncd.data.disk.DatasetDriverFactory;
 import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -79,7 +79,7 @@ class TwoPools {
 
   static DatasetDriver open(String top) throws IOException {
     DatasetDriver driver =
-        DatasetDrivers.create(new Dataset("www", Dataset.FileSystem.ZFS, top + "/www", top + "/copies"));
+        DatasetDriverFactory.create(new Dataset("www", Dataset.FileSystem.ZFS, top + "/www", top + "/copies"));
     driver.checkHostRequirements();
     driver.recoverInterruptedOperations(1);
     return driver;
@@ -102,7 +102,7 @@ class TwoPools {
   }
 
   void pull(DatasetDriver from, DatasetDriver to, long mostBytes) throws IOException {
-    SnapshotOffer offer = from.offerSnapshotForTransfer(last);
+    SnapshotOffer offer = from.createSnapshotOffer(last);
     sent = 0;
     to.pullSnapshot(
         last,
@@ -150,7 +150,7 @@ class TwoPools {
     String before = files(from);
     from.makeUnavailableToApplications(1);
     from.convertLiveDatasetToReplica(1);
-    String id = to.prepareToPromoteReplica(last, 1);
+    String id = to.beginPromotionAndGetLiveDatasetId(last, 1);
     to.makeAvailableToApplications(1);
     is("live", to.liveDatasetId(), id);
     is("files", files(to), before);

@@ -67,7 +67,7 @@ final class DatasetCopyBenchmark {
         SystemBench.deleteRecursively(round);
       }
     }
-    rounds.writeMediansAndRounds(out);
+    rounds.writeMediansAndPerRoundValues(out);
     rounds.writeRatio(out, "unlimitedToPipe", "unlimitedS", "pipeS");
   }
 
@@ -90,7 +90,7 @@ final class DatasetCopyBenchmark {
           MEMBERS.get(hosts.size()),
           "data.sets.%s { btrfs = \"%2$s/live\", copies = \"%2$s/copies\" }"
               .formatted(SET, disk.mountPoint()));
-      hosts.add(new Host(host.address(), disk.commandPrefix()));
+      hosts.add(new Host(host.address(), disk.commandPrefixToEnterMountNamespace()));
     }
     return spec.onHosts(hosts).build();
   }
@@ -160,7 +160,9 @@ final class DatasetCopyBenchmark {
       runShell(
           followerDisk,
           "'%s' btrfs send -q '%s/sent' | btrfs receive -q ."
-              .formatted(String.join("' '", leaderDisk.commandPrefix()), leaderDisk.mountPoint()));
+              .formatted(
+                  String.join("' '", leaderDisk.commandPrefixToEnterMountNamespace()),
+                  leaderDisk.mountPoint()));
     } else {
       sendDatasetCommand(follower, "data-pull");
     }
@@ -182,7 +184,8 @@ final class DatasetCopyBenchmark {
           ControlCall.send(
               member.controlSocket(), ControlCall.newRequest(commandName).put("set", SET), TIMEOUT);
       if (reply.exitCode() != 0) {
-        throw new IOException(commandName + ": " + reply.error() + member.describe());
+        throw new IOException(
+            commandName + ": " + reply.error() + member.describeStatusAndLogTail());
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -86,7 +86,7 @@ final class DrillClients {
    *
    * @param testCase the test case, which defines the farm and an edit of its configuration
    */
-  static int expectedSessionCount(FarmChange testCase) {
+  static int sessionCountAfterAllClientsConnect(FarmChange testCase) {
     return CLIENTS_PER_SERVICE * testCase.before().listeners().get(0).services().size();
   }
 

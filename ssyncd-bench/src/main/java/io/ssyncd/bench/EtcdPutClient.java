@@ -120,7 +120,7 @@ final class EtcdPutClient implements AutoCloseable {
         pending.writeTo(out);
         pending.reset();
       }
-      if (readFrameAndCheckIfPutCompleted()) {
+      if (readFrameAndDetectPutCompletion()) {
         inFlight--;
       }
     }
@@ -146,7 +146,7 @@ final class EtcdPutClient implements AutoCloseable {
   }
 
   /** Reads one HTTP/2 frame. Returns true if the frame completes a put. */
-  private boolean readFrameAndCheckIfPutCompleted() throws IOException {
+  private boolean readFrameAndDetectPutCompletion() throws IOException {
     int head = in.readInt();
     int flags = in.readUnsignedByte();
     int streamId = in.readInt();

@@ -48,7 +48,7 @@ final class FailoverBenchmark {
       ObjectNode each = out.withArray("sizes").addObject();
       each.put("sessions", size);
       each.put("atAnotherBackend", moved);
-      results.writeMediansAndRounds(each);
+      results.writeMediansAndPerRoundValues(each);
       totalMoved += moved;
     }
     return totalMoved == 0;
@@ -59,11 +59,11 @@ final class FailoverBenchmark {
     try (FailoverBenchmarkCluster balancers = new FailoverBenchmarkCluster(directory, sessions)) {
       DaemonMember serving = balancers.startAndAwaitFailoverReadiness();
       try (FailoverClients clients = balancers.startClients(CLIENT_TIMEOUT)) {
-        awaitEnoughSuccessfulResponses(clients, Instant.now());
+        awaitClientsServedSince(clients, Instant.now());
         Instant crashTime = Instant.now();
         balancers.crash(serving);
         JsonNode change = balancers.awaitFailoverReport();
-        awaitEnoughSuccessfulResponses(clients, Instant.now());
+        awaitClientsServedSince(clients, Instant.now());
         List<FailoverClients.Response> responses = clients.responses();
         Instant last = recordLongestOutage(responses, crashTime, results);
         Instant elected = Instant.parse(change.path("at").asText());
@@ -77,7 +77,7 @@ final class FailoverBenchmark {
     }
   }
 
-  static void awaitEnoughSuccessfulResponses(FailoverClients clients, Instant since) {
+  static void awaitClientsServedSince(FailoverClients clients, Instant since) {
     Awaitility.await("clients are served")
         .atMost(DaemonCluster.TIMEOUT)
         .until(() -> clients.countResponsesSince(since) >= REQUIRED_RESPONSES);

@@ -45,7 +45,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
   private static final int BACKENDS = 3;
   private static final int DAY_SECONDS = 86_400;
 
-  private final BalancerNetwork network = BalancerNetwork.of(BALANCERS + 1);
+  private final BalancerNetwork network = BalancerNetwork.createWithBalancers(BALANCERS + 1);
   private final BackendServers servers = new BackendServers();
   private final Farm farm = farm();
   private final int sessions;
@@ -158,7 +158,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
           new KeepalivedProcess(
               network.namespaceOf(member), member.directory().resolve("keepalived"));
       keepalived.put(member, process);
-      process.configure(example.buildConfigText(member, priority)).start();
+      process.writeConfigFile(example.buildConfigText(member, priority)).start();
     }
     return cluster.await(
         "a balancer that serves, and two that could",
@@ -256,7 +256,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
    * Pound.
    */
   void crash(DaemonMember member) throws IOException, InterruptedException {
-    network.isolate(member);
+    network.disconnectFromNetwork(member);
     Objects.requireNonNull(keepalived.get(member)).kill();
     member.kill();
     Objects.requireNonNull(pounds.get(member)).close();

@@ -91,7 +91,8 @@ final class FailoverClients implements AutoCloseable {
       String status = response.lines().findFirst().orElse("nothing");
       if (status.contains(" 200 ")) {
         String expectedBackend =
-            FarmChange.backendName(FailoverBenchmarkCluster.assignedBackend(service, client));
+            FarmChange.backendAddressAndPort(
+                FailoverBenchmarkCluster.assignedBackend(service, client));
         receivedResponses.add(
             new Response(Instant.now(), response.endsWith("\r\n\r\n" + expectedBackend)));
       } else {
@@ -110,7 +111,7 @@ final class FailoverClients implements AutoCloseable {
   }
 
   /** Returns the time and the reason of each failed request. */
-  List<String> failures() {
+  List<String> failedRequestDescriptions() {
     return List.copyOf(failures);
   }
 

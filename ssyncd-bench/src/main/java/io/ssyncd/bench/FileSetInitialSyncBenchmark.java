@@ -45,7 +45,7 @@ final class FileSetInitialSyncBenchmark {
       System.err.println("bench: filling, round " + i + " of " + roundCount);
       runRound(Files.createDirectory(directory.resolve("filling" + i)));
     }
-    rounds.writeMediansAndRounds(out);
+    rounds.writeMediansAndPerRoundValues(out);
   }
 
   private void runRound(Path roundDirectory) throws IOException {

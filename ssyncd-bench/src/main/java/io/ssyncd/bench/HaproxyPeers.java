@@ -94,7 +94,7 @@ final class HaproxyPeers implements AutoCloseable {
               List.of("haproxy", "-db", "-f", config.toString()), directory.resolve("log" + i)));
     }
     try {
-      awaitPeers();
+      awaitPeersConnected();
     } catch (IOException | InterruptedException | RuntimeException e) {
       close();
       throw e;
@@ -105,7 +105,7 @@ final class HaproxyPeers implements AutoCloseable {
    * Waits until the peers are connected, by creating one entry and waiting for it to reach all of
    * them.
    */
-  private void awaitPeers() throws IOException, InterruptedException {
+  private void awaitPeersConnected() throws IOException, InterruptedException {
     sendOneConnectionsShareOfRequests(SessionKeyGenerator.withPaddedPrefix("first"), 1, 1, 0, 1);
     awaitEntryCount(1);
   }

@@ -94,7 +94,7 @@ final class HttpServingPound implements AutoCloseable {
   }
 
   private static byte[] backendNameBytes(Farm.Backend backend) {
-    return FarmChange.backendName(backend).getBytes(StandardCharsets.US_ASCII);
+    return FarmChange.backendAddressAndPort(backend).getBytes(StandardCharsets.US_ASCII);
   }
 
   /**
@@ -103,7 +103,8 @@ final class HttpServingPound implements AutoCloseable {
    */
   void preloadSessions(List<SyncFrame> sessions) throws IOException {
     String farm = pound.farm().name();
-    try (PoundSessionSocketClient client = PoundSessionSocketClient.connect(pound.socket())) {
+    try (PoundSessionSocketClient client =
+        PoundSessionSocketClient.connect(pound.sessionSocket())) {
       ByteArrayOutputStream batch = new ByteArrayOutputStream();
       for (SyncFrame session : sessions) {
         batch.writeBytes(session.encode());

@@ -70,13 +70,13 @@ final class LargeDatasetBenchmark {
               SimulatedDatasetHost.createWithBtrfs(round.resolve("3"), diskBytes);
           DaemonCluster cluster = createCluster(round, List.of(one, two, three))) {
         new LargeDatasetBenchmark(cluster, List.of(one, two, three), rounds)
-            .measureAllPhases(directories);
+            .measureAllReplicationScenarios(directories);
       }
       SystemBench.deleteRecursively(round);
     }
     out.put("files", directories * FILES_PER_DIRECTORY);
     out.put("bytes", (long) directories * FILES_PER_DIRECTORY * FILE_BYTES);
-    rounds.writeMediansAndRounds(out);
+    rounds.writeMediansAndPerRoundValues(out);
   }
 
   private static DaemonCluster createCluster(
@@ -93,12 +93,12 @@ final class LargeDatasetBenchmark {
           MEMBERS.get(hosts.size()),
           "data.sets.%s { btrfs = \"%2$s/live\", copies = \"%2$s/copies\" }"
               .formatted(SET, disk.mountPoint()));
-      hosts.add(new Host(host.address(), disk.commandPrefix()));
+      hosts.add(new Host(host.address(), disk.commandPrefixToEnterMountNamespace()));
     }
     return spec.onHosts(hosts).build();
   }
 
-  private void measureAllPhases(int directoryCount) throws IOException {
+  private void measureAllReplicationScenarios(int directoryCount) throws IOException {
     DaemonMember first = cluster.members().get(0);
     runShell(datasetDiskOf(first), "btrfs subvolume create live");
     for (int i = 0; i < directoryCount; i++) {
@@ -237,7 +237,7 @@ final class LargeDatasetBenchmark {
     long daemonTicks = 0;
     long children = 0;
     for (DaemonMember member : cluster.members()) {
-      String stat = Files.readString(Path.of("/proc/" + member.daemon().pid() + "/stat"));
+      String stat = Files.readString(Path.of("/proc/" + member.daemonProcess().pid() + "/stat"));
       // Split /proc/PID/stat after the command name. The CPU times utime, stime, cutime and cstime
       // are then at the indexes 11 to 14.
       String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
@@ -273,15 +273,17 @@ final class LargeDatasetBenchmark {
     try {
       ControlCall.Reply reply = ControlCall.send(member.controlSocket(), request, TIMEOUT);
       if (reply.exitCode() != 0) {
-        throw new IllegalStateException(request + ": " + reply.error() + cluster.describe());
+        throw new IllegalStateException(
+            request + ": " + reply.error() + cluster.describeMemberStatusesAndLogTails());
       }
     } catch (IOException e) {
-      throw new IllegalStateException(request + " got no response" + cluster.describe(), e);
+      throw new IllegalStateException(
+          request + " got no response" + cluster.describeMemberStatusesAndLogTails(), e);
     }
   }
 
   private static String runShell(SimulatedDatasetHost host, String script) {
-    List<String> command = new ArrayList<>(host.commandPrefix());
+    List<String> command = new ArrayList<>(host.commandPrefixToEnterMountNamespace());
     command.addAll(List.of("sh", "-ec", "cd \"$0\"; " + script, host.mountPoint().toString()));
     return ExternalCommand.run(Path.of("."), command, TIMEOUT).assertSuccess().stdout();
   }

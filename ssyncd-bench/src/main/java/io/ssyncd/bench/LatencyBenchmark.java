@@ -38,7 +38,7 @@ final class LatencyBenchmark {
       }
       SystemBench.deleteRecursively(round);
     }
-    rounds.writeMediansAndRounds(out);
+    rounds.writeMediansAndPerRoundValues(out);
   }
 
   private void measureRound(DaemonCluster cluster) throws IOException {
@@ -60,7 +60,7 @@ final class LatencyBenchmark {
     killed.kill();
     start = System.nanoTime();
     killed.start();
-    cluster.awaitConvergence();
+    cluster.awaitSameReplicatedStateOnRunningMembers();
     rounds.add("killedMemberAgreesS", secondsSince(start));
   }
 

@@ -11,7 +11,7 @@ final class LiveHeap {
 
   static long measureBytes(DaemonMember member) {
     String jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
-    String pid = Long.toString(member.daemon().pid());
+    String pid = Long.toString(member.daemonProcess().pid());
     // The class histogram forces a full garbage collection. Its last line is "Total OBJECTS BYTES".
     String last =
         ExternalCommand.run(List.of(jcmd, pid, "GC.class_histogram"))

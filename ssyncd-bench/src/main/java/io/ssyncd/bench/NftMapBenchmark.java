@@ -34,10 +34,10 @@ final class NftMapBenchmark {
   }
 
   static void run(Path directory, ObjectNode out) throws IOException, InterruptedException {
-    new NftMapBenchmark(directory, out).measureAllPhases();
+    new NftMapBenchmark(directory, out).measureCpuCostOfReplicatingMap();
   }
 
-  private void measureAllPhases() throws IOException, InterruptedException {
+  private void measureCpuCostOfReplicatingMap() throws IOException, InterruptedException {
     Path rules =
         Files.writeString(
             directory.resolve("map.nft"),
@@ -50,11 +50,11 @@ final class NftMapBenchmark {
                 .mapToObj(i -> "10." + (i >> 16) + "." + (i >> 8 & 255) + "." + (i & 255))
                 .collect(Collectors.joining(" : 0x200,\n", "add element " + MAP + " {\n", ""))
                 .concat(" : 0x200 }\n"));
-    try (BalancerNetwork network = BalancerNetwork.of(2);
+    try (BalancerNetwork network = BalancerNetwork.createWithBalancers(2);
         DaemonCluster cluster =
             SystemBench.baseClusterSpec(directory.resolve("maps"))
                 .onHosts(network.hosts())
-                .members("lb1", "lb2")
+                .setMemberNames("lb1", "lb2")
                 .addConfigLine("nft { enabled = true, maps = [\"" + MAP + "\"] }")
                 .build()) {
       for (NetworkNamespace balancer : network.namespaces()) {
@@ -82,8 +82,8 @@ final class NftMapBenchmark {
         out.put(which, cpuSecondsSince(write, follower));
       }
       measureIdleCpu("idle", leader, follower);
-      out.put("leaderResidentMb", leader.daemon().residentKb() / 1024);
-      out.put("followerResidentMb", follower.daemon().residentKb() / 1024);
+      out.put("leaderResidentMb", leader.daemonProcess().residentKb() / 1024);
+      out.put("followerResidentMb", follower.daemonProcess().residentKb() / 1024);
     }
   }
 
@@ -112,7 +112,7 @@ final class NftMapBenchmark {
   }
 
   private static Duration readDaemonCpuTime(DaemonMember member) {
-    return ProcessHandle.of(member.daemon().pid())
+    return ProcessHandle.of(member.daemonProcess().pid())
         .flatMap(process -> process.info().totalCpuDuration())
         .orElseThrow();
   }

@@ -57,7 +57,7 @@ public class ParserBenchmark {
 
   /** Generates the text of an xt_recent table in the kernel's format. */
   @Setup
-  public void generateTableText() {
+  public void generateXtRecentTableText() {
     StringBuilder piece = new StringBuilder();
     for (int i = 0; i < ROWS; i++) {
       String row = formatXtRecentRow(i);

@@ -46,7 +46,7 @@ public final class PoundDrill {
 
   private final List<FarmChange> changes;
   private final DaemonCluster cluster;
-  private final List<DrillPound> pounds = new ArrayList<>();
+  private final List<RealPoundProcess> pounds = new ArrayList<>();
   private final DrillClients clients;
   private final PoundDrillReport report;
 
@@ -55,8 +55,8 @@ public final class PoundDrill {
     this.cluster = cluster;
     this.clients = new DrillClients(changes);
     this.report = new PoundDrillReport(changes, clients);
-    for (DaemonMember member : balancers()) {
-      changes.forEach(change -> pounds.add(new DrillPound(binary, member, change)));
+    for (DaemonMember member : membersExceptWitness()) {
+      changes.forEach(change -> pounds.add(new RealPoundProcess(binary, member, change)));
     }
   }
 
@@ -92,7 +92,7 @@ public final class PoundDrill {
       throws IOException, InterruptedException {
     Path binary =
         Files.copy(poundBinary, directory.resolve("pound"), StandardCopyOption.COPY_ATTRIBUTES);
-    try (BalancerNetwork network = BalancerNetwork.of(3);
+    try (BalancerNetwork network = BalancerNetwork.createWithBalancers(3);
         BackendServers servers = new BackendServers()) {
       Set<Farm.Backend> backends = new LinkedHashSet<>();
       testCases.forEach(change -> backends.addAll(FarmChange.allBackendsOf(change.before())));
@@ -105,7 +105,7 @@ public final class PoundDrill {
       }
       ClusterSpec spec =
           ClusterSpec.inDirectory(directory)
-              .members("lb1", "lb2", WITNESS)
+              .setMemberNames("lb1", "lb2", WITNESS)
               .markAsWitness(WITNESS)
               .onHosts(createHosts(network, directory))
               .electionTimeout(Duration.ofSeconds(5));
@@ -115,9 +115,9 @@ public final class PoundDrill {
         try {
           drill.run();
         } finally {
-          drill.pounds.forEach(DrillPound::close);
+          drill.pounds.forEach(RealPoundProcess::close);
         }
-        return drill.report.printAndReturnWhetherPassed(System.out);
+        return drill.report.printAndCheckStickinessWasKept(System.out);
       }
     }
   }
@@ -135,8 +135,8 @@ public final class PoundDrill {
 
   private void run() throws IOException, InterruptedException {
     cluster.start();
-    for (DaemonMember member : balancers()) {
-      for (DrillPound pound : poundsRunningOn(member)) {
+    for (DaemonMember member : membersExceptWitness()) {
+      for (RealPoundProcess pound : poundsRunningOn(member)) {
         pound.writeConfigFile(pound.testCase().before());
       }
       restartPounds(member, changes);
@@ -152,15 +152,15 @@ public final class PoundDrill {
     // Look up the leader again, because restarting the leader's Pound may have made that member
     // transfer its leadership.
     DaemonMember second = awaitServingLeader();
-    sendRequestsAndRecordBackendChanges(
+    sendRequestsAndReportReassignedClients(
         "restart",
         second,
         changes.stream().filter(c -> c.poundsToRestart().includesLeader()).toList());
 
     printProgress(second.name() + " dies");
     second.kill();
-    poundsRunningOn(second).forEach(DrillPound::close);
-    sendRequestsAndRecordBackendChanges("death", awaitServingLeader(), changes);
+    poundsRunningOn(second).forEach(RealPoundProcess::close);
+    sendRequestsAndReportReassignedClients("death", awaitServingLeader(), changes);
 
     printProgress(second.name() + " comes back, and is made the leader");
     restartPounds(second, changes);
@@ -168,7 +168,7 @@ public final class PoundDrill {
     awaitSessionsReplicated();
     cluster.awaitThat("it takes over", () -> second.runCtl("switch", "master").exitCode() == 0);
     cluster.awaitThat(second.name() + " leads", () -> awaitServingLeader() == second);
-    sendRequestsAndRecordBackendChanges("return", second, changes);
+    sendRequestsAndReportReassignedClients("return", second, changes);
   }
 
   /**
@@ -191,8 +191,8 @@ public final class PoundDrill {
   }
 
   private void applyConfigChanges(DaemonMember leader) throws IOException {
-    for (DaemonMember member : balancers()) {
-      for (DrillPound pound : poundsRunningOn(member)) {
+    for (DaemonMember member : membersExceptWitness()) {
+      for (RealPoundProcess pound : poundsRunningOn(member)) {
         if (pound.testCase().poundsToRestart() != FarmChange.PoundsToRestart.UNTOUCHED) {
           pound.writeConfigFile(pound.testCase().after());
         }
@@ -210,25 +210,25 @@ public final class PoundDrill {
   }
 
   private void restartPounds(DaemonMember member, List<FarmChange> testCases) throws IOException {
-    List<DrillPound> some =
+    List<RealPoundProcess> some =
         poundsRunningOn(member).stream()
             .filter(pound -> testCases.contains(pound.testCase()))
             .toList();
-    for (DrillPound pound : some) {
+    for (RealPoundProcess pound : some) {
       pound.restart();
     }
-    some.forEach(DrillPound::awaitAcceptingConnections);
+    some.forEach(RealPoundProcess::awaitAcceptingConnections);
   }
 
-  private List<DaemonMember> balancers() {
+  private List<DaemonMember> membersExceptWitness() {
     return cluster.members().stream().filter(one -> !one.name().equals(WITNESS)).toList();
   }
 
-  private List<DrillPound> poundsRunningOn(DaemonMember member) {
+  private List<RealPoundProcess> poundsRunningOn(DaemonMember member) {
     return pounds.stream().filter(pound -> pound.member() == member).toList();
   }
 
-  private void sendRequestsAndRecordBackendChanges(
+  private void sendRequestsAndReportReassignedClients(
       String stepName, DaemonMember leader, List<FarmChange> testCases)
       throws InterruptedException {
     report.addStep(
@@ -264,14 +264,16 @@ public final class PoundDrill {
    */
   private Set<String> farmsWithMissingSessions() {
     Set<String> missing = new LinkedHashSet<>();
-    for (DaemonMember member : balancers()) {
+    for (DaemonMember member : membersExceptWitness()) {
       if (!member.isAlive()) {
         continue;
       }
       JsonNode status = member.status().orElse(MissingNode.getInstance());
       JsonNode known = status.path("sessions").path("http");
       changes.stream()
-          .filter(c -> known.path(c.name()).asInt() < DrillClients.expectedSessionCount(c))
+          .filter(
+              c ->
+                  known.path(c.name()).asInt() < DrillClients.sessionCountAfterAllClientsConnect(c))
           .forEach(c -> missing.add(c.name()));
     }
     return missing;

@@ -56,7 +56,7 @@ final class PoundDrillReport {
   }
 
   /** Prints the report. Returns true if no client wrongly changed backends. */
-  boolean printAndReturnWhetherPassed(PrintStream out) {
+  boolean printAndCheckStickinessWasKept(PrintStream out) {
     out.println(
         """
 

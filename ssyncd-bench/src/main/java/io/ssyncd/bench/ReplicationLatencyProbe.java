@@ -86,7 +86,7 @@ final class ReplicationLatencyProbe {
     for (WatchStream stream : streams) {
       stream.close();
     }
-    return computeLatencies(Arrays.copyOf(due, sent), toPound, arrivals);
+    return computeLatenciesFromArrivalTimes(Arrays.copyOf(due, sent), toPound, arrivals);
   }
 
   /**
@@ -116,7 +116,7 @@ final class ReplicationLatencyProbe {
     return scheduledNanos.length;
   }
 
-  private static Latencies computeLatencies(
+  private static Latencies computeLatenciesFromArrivalTimes(
       long[] scheduledNanos,
       long[] poundArrivalNanos,
       List<AtomicLongArray> arrivalNanosPerMember) {

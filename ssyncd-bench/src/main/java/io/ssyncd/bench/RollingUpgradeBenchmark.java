@@ -40,7 +40,7 @@ final class RollingUpgradeBenchmark {
         balancers.restartWithSsyncdVersion(standbys.get(0), from);
         balancers.restartWithSsyncdVersion(standbys.get(0), to);
         balancers.restartWithSsyncdVersion(serving, to);
-        FailoverBenchmark.awaitEnoughSuccessfulResponses(clients, Instant.now());
+        FailoverBenchmark.awaitClientsServedSince(clients, Instant.now());
         long moved =
             clients.responses().stream()
                 .filter(response -> !response.fromExpectedBackend())
@@ -49,10 +49,10 @@ final class RollingUpgradeBenchmark {
         out.put("sessions", sessions);
         out.put("seconds", Duration.between(began, Instant.now()).toSeconds());
         out.put("answered", clients.responses().size());
-        out.put("failed", clients.failures().size());
+        out.put("failed", clients.failedRequestDescriptions().size());
         out.put("atAnotherBackend", moved);
-        clients.failures().forEach(System.err::println);
-        return clients.failures().isEmpty() && moved == 0;
+        clients.failedRequestDescriptions().forEach(System.err::println);
+        return clients.failedRequestDescriptions().isEmpty() && moved == 0;
       }
     }
   }

@@ -67,13 +67,13 @@ final class SessionScalingBenchmark {
     addSessionsAndMeasureRate(cluster, sessionCount, out);
     DaemonMember leader = cluster.awaitLeader();
     DaemonMember follower = cluster.followers().get(0);
-    printAndRecordResult(out, "leaderResidentMb", leader.daemon().residentKb() / 1024.0);
-    printAndRecordResult(out, "followerResidentMb", follower.daemon().residentKb() / 1024.0);
+    printAndRecordResult(out, "leaderResidentMb", leader.daemonProcess().residentKb() / 1024.0);
+    printAndRecordResult(out, "followerResidentMb", follower.daemonProcess().residentKb() / 1024.0);
 
     long start = System.nanoTime();
     leader.sendRequest(ControlCall.newRequest("digest"));
     printAndRecordResult(out, "digestS", LatencyBenchmark.secondsSince(start));
-    measureSnapshot(cluster, leader, sessionCount, out);
+    measureRaftSnapshotUnderLoad(cluster, leader, sessionCount, out);
     printAndRecordResult(out, "diskMb", toMebibytes(directorySizeBytes(follower.dataDirectory())));
 
     follower.kill();
@@ -86,7 +86,7 @@ final class SessionScalingBenchmark {
     // Measure the leader's heap last, because the full garbage collection may make it lose
     // leadership.
     printAndRecordResult(out, "leaderLiveMb", toMebibytes(LiveHeap.measureBytes(leader)));
-    cluster.awaitConvergence();
+    cluster.awaitSameReplicatedStateOnRunningMembers();
     cluster.awaitThat("a standby is current", () -> isAnyStandbyInSync(cluster));
 
     DaemonMember next = cluster.awaitLeader();
@@ -116,7 +116,7 @@ final class SessionScalingBenchmark {
   /** Returns the CPU time used by all daemons together. */
   private static long totalCpuNanos(DaemonCluster cluster) {
     return cluster.members().stream()
-        .mapToLong(member -> ThroughputBenchmark.cpuNanos(member.daemon().pid()))
+        .mapToLong(member -> ThroughputBenchmark.cpuNanos(member.daemonProcess().pid()))
         .sum();
   }
 
@@ -124,14 +124,15 @@ final class SessionScalingBenchmark {
    * Times a Raft snapshot on all members while sessions arrive at a steady rate. The {@code purge}
    * command triggers the snapshot.
    */
-  private static void measureSnapshot(
+  private static void measureRaftSnapshotUnderLoad(
       DaemonCluster cluster, DaemonMember leader, int sessionCount, ObjectNode out)
       throws IOException {
-    long before = countCompletedPurges(leader);
+    long before = countCompletedPurgesInDaemonLog(leader);
     try (ReplicationPauseMonitor gapMonitor =
         new ReplicationPauseMonitor(cluster, leader, "during" + sessionCount)) {
       CompletableFuture<Void> purge = CompletableFuture.runAsync(() -> triggerRaftSnapshot(leader));
-      cluster.awaitThat("the purge is committed", () -> countCompletedPurges(leader) > before);
+      cluster.awaitThat(
+          "the purge is committed", () -> countCompletedPurgesInDaemonLog(leader) > before);
       gapMonitor.reset();
       long start = System.nanoTime();
       purge.join();
@@ -151,7 +152,7 @@ final class SessionScalingBenchmark {
     }
   }
 
-  private static long countCompletedPurges(DaemonMember leader) {
+  private static long countCompletedPurgesInDaemonLog(DaemonMember leader) {
     return leader
         .readDaemonLog()
         .lines()
@@ -163,7 +164,7 @@ final class SessionScalingBenchmark {
       DaemonCluster cluster, DaemonMember member) {
     long start = System.nanoTime();
     member.start();
-    cluster.awaitConvergence();
+    cluster.awaitSameReplicatedStateOnRunningMembers();
     return LatencyBenchmark.secondsSince(start);
   }
 

@@ -104,13 +104,13 @@ public class SessionTableAndCodecBenchmark {
    * benchmarks use.
    */
   @Setup
-  public void setUpRecordsAndBatches() throws IOException {
+  public void setUpReplicatedStateAndInputs() throws IOException {
     for (int i = 0; i < RECORDS; i++) {
       byte[] key = new byte[kinds.equals("mixed") && i % 2 == 1 ? IPV4_BYTES : 32];
       random.nextBytes(key);
       keys.add(Bytes.of(key));
     }
-    applyLogEntryAnnouncingNewLeader();
+    startNewLeaderEpoch();
     for (int from = 0; from < RECORDS; from += BATCH) {
       int first = from;
       applyBatchOfPuts(i -> keys.get(Math.min(first + i, RECORDS - 1)));
@@ -130,7 +130,7 @@ public class SessionTableAndCodecBenchmark {
     snapshot = writeSnapshot().toByteArray();
   }
 
-  private void applyLogEntryAnnouncingNewLeader() {
+  private void startNewLeaderEpoch() {
     epoch = ++index;
     sequence = 0;
     table.apply(epoch, EntryCodec.encode(new Entry.Open("lb1", new UUID(0, epoch))));

@@ -71,7 +71,7 @@ final class ThroughputBenchmark {
       SystemBench.deleteRecursively(round);
     }
     out.put("sessions", SESSIONS).put("keyBytes", SessionKeyGenerator.LENGTH);
-    rounds.writeMediansAndRounds(out);
+    rounds.writeMediansAndPerRoundValues(out);
     ObjectNode ratios = out.putObject("ratios");
     rounds.writeRatio(ratios, "toHaproxy", "sessionsPerSecond", "haproxyPerSecond");
     rounds.writeRatio(
@@ -84,9 +84,12 @@ final class ThroughputBenchmark {
 
   static void measureFdatasyncAndLoopbackLatency(Path directory, BenchmarkResults results)
       throws IOException {
-    results.add("fdatasyncMs", MachineLatencyBaseline.measureFdatasync(directory).percentileMs(50));
     results.add(
-        "loopbackRoundTripMs", MachineLatencyBaseline.measureLoopbackRoundTrips().percentileMs(50));
+        "fdatasyncMs",
+        DiskAndLoopbackLatencyBenchmark.measureFdatasync(directory).percentileMs(50));
+    results.add(
+        "loopbackRoundTripMs",
+        DiskAndLoopbackLatencyBenchmark.measureLoopbackRoundTrips().percentileMs(50));
   }
 
   private static boolean isInstalled(String command) {
@@ -146,7 +149,12 @@ final class ThroughputBenchmark {
 
   /** Waits until the members have the same replicated state, and returns its number of sessions. */
   static int awaitConvergenceAndCountSessions(DaemonCluster cluster) {
-    return cluster.awaitConvergence().path("sessions").path("http").path(SystemBench.FARM).asInt();
+    return cluster
+        .awaitSameReplicatedStateOnRunningMembers()
+        .path("sessions")
+        .path("http")
+        .path(SystemBench.FARM)
+        .asInt();
   }
 
   private void measureHaproxy(Path directory) throws IOException, InterruptedException {

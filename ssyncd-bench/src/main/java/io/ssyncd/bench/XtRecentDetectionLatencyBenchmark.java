@@ -39,7 +39,7 @@ final class XtRecentDetectionLatencyBenchmark {
   private static void run(Path directory, boolean useConntrackEvents, ObjectNode out)
       throws IOException, InterruptedException {
     InMemoryIntake intake = new InMemoryIntake();
-    try (ClientNetwork network = ClientNetwork.of(CLIENTS + 1)) {
+    try (ClientNetwork network = ClientNetwork.createWithClients(CLIENTS + 1)) {
       network.balancerNamespace().createRecentTable("T", false);
       RecentSource source =
           new RecentSource(

@@ -41,23 +41,23 @@ final class XtRecentPollingCpuBenchmark {
   }
 
   static void run(Path directory, ObjectNode out) throws IOException, InterruptedException {
-    new XtRecentPollingCpuBenchmark(directory).measureWithAndWithoutTables(out);
+    new XtRecentPollingCpuBenchmark(directory).measureCpuWithAndWithoutXtRecentTables(out);
   }
 
-  private void measureWithAndWithoutTables(ObjectNode out)
+  private void measureCpuWithAndWithoutXtRecentTables(ObjectNode out)
       throws IOException, InterruptedException {
     out.put("tables", TABLES).put("rowsEach", XtRecentTablesFixture.ROWS_PER_TABLE);
     CpuUsage without =
         measureCpuUsage(
-            SystemBench.baseClusterSpec(directory.resolve("without")).members("lb1"), 0);
+            SystemBench.baseClusterSpec(directory.resolve("without")).setMemberNames("lb1"), 0);
     out.put("percentOfACoreWithoutTables", toRoundedPercent(without.steadyState));
     for (int stamps : STAMPS) {
       try (XtRecentTablesFixture tables = XtRecentTablesFixture.create(TABLES)) {
-        tables.fill(stamps);
+        tables.fillAllTablesWithEntries(stamps);
         CpuUsage with =
             measureCpuUsage(
                 SystemBench.baseClusterSpec(directory.resolve("with-" + stamps))
-                    .members("lb1")
+                    .setMemberNames("lb1")
                     .enableXtRecentReplication()
                     .addConfigLine("recent.interval = 200 ms")
                     .addConfigLine("recent.proc-dir = \"" + tables.directory() + "\"")
@@ -119,7 +119,7 @@ final class XtRecentPollingCpuBenchmark {
   }
 
   private static Duration readDaemonCpuTime(DaemonMember member) {
-    return ProcessHandle.of(member.daemon().pid())
+    return ProcessHandle.of(member.daemonProcess().pid())
         .flatMap(process -> process.info().totalCpuDuration())
         .orElseThrow();
   }

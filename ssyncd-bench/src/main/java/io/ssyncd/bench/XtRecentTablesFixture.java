@@ -54,7 +54,7 @@ final class XtRecentTablesFixture implements AutoCloseable {
   }
 
   /** Fills every table with entries, and adds the given number of timestamps to each entry. */
-  void fill(int timestampsPerEntry) throws IOException {
+  void fillAllTablesWithEntries(int timestampsPerEntry) throws IOException {
     for (String name : names) {
       try (FileChannel table =
           FileChannel.open(directory().resolve(name), StandardOpenOption.WRITE)) {

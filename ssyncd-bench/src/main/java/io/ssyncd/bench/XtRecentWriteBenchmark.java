@@ -69,22 +69,22 @@ public final class XtRecentWriteBenchmark {
       out.put("tables", TABLES).put("rowsEach", XtRecentTablesFixture.ROWS_PER_TABLE);
       for (int i = 0; i < WARM_UP_ROUNDS; i++) {
         tables.clear();
-        WriteThroughput unused = rates.measureWrite();
-        unused = rates.measureWrite();
+        WriteThroughput unused = rates.measureKernelWriteRate();
+        unused = rates.measureKernelWriteRate();
       }
       List<WriteThroughput> empty = new ArrayList<>();
       List<WriteThroughput> fresh = new ArrayList<>();
       for (int i = 0; i < ROUNDS; i++) {
         tables.clear();
-        empty.add(rates.measureWrite());
-        fresh.add(rates.measureWrite());
+        empty.add(rates.measureKernelWriteRate());
+        fresh.add(rates.measureKernelWriteRate());
       }
       for (int i = 2; i < TIMESTAMP_RING_SIZE; i++) {
-        WriteThroughput unused = rates.measureWrite();
+        WriteThroughput unused = rates.measureKernelWriteRate();
       }
       List<WriteThroughput> full = new ArrayList<>();
       for (int i = 0; i < ROUNDS; i++) {
-        full.add(rates.measureWrite());
+        full.add(rates.measureKernelWriteRate());
       }
       WriteThroughput.writeMediansToJson(empty, out.putObject("intoEmptyTables"));
       WriteThroughput.writeMediansToJson(fresh, out.putObject("rewritesOfFullTables"));
@@ -108,7 +108,7 @@ public final class XtRecentWriteBenchmark {
     out.put("entries", entries);
     for (int i = 0; i < Integer.parseInt(args[3]); i++) {
       ObjectNode round = out.withArray("rounds").addObject();
-      WriteThroughput rate = rates.measureWrite();
+      WriteThroughput rate = rates.measureKernelWriteRate();
       round.put("entriesPerSecond", Math.round(rate.entriesPerSecond()));
       long start = System.nanoTime();
       int read =
@@ -125,7 +125,7 @@ public final class XtRecentWriteBenchmark {
    * Writes every entry to the kernel with the current time as its timestamp, and returns the write
    * rate.
    */
-  private WriteThroughput measureWrite() throws IOException, InterruptedException {
+  private WriteThroughput measureKernelWriteRate() throws IOException, InterruptedException {
     // Sleep so that the timestamps written in this round are clearly later than those of the
     // previous round. Timestamps are rounded to kernel ticks and compared with a tolerance, so a
     // small increase would not count as newer.

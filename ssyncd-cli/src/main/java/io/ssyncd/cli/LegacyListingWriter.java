@@ -37,7 +37,7 @@ public final class LegacyListingWriter {
   }
 
   /** Returns the number of secret keys that were replaced by an alias. */
-  public long hiddenKeyCount() {
+  public long hiddenSecretKeyCount() {
     return hiddenKeyCount;
   }
 
@@ -64,29 +64,29 @@ public final class LegacyListingWriter {
     }
     writeLatin1(
         "\t\t\tSession: "
-            + formatKey(item)
+            + formatKeyOrAlias(item)
             + " [ "
             + item.lastAccessMs() / 1000
             + " ] >> "
-            + TerminalEscaper.escapeBytes(item.address())
+            + TerminalEscaper.escapeByteString(item.backendOrClientAddress())
             + "\n");
   }
 
-  private String formatKey(RecordView item) {
+  private String formatKeyOrAlias(RecordView item) {
     if (item.isKeyHidden()) {
       hiddenKeyCount++;
       return "hidden-" + item.keyAlias();
     }
-    return TerminalEscaper.escapeBytes(item.key());
+    return TerminalEscaper.escapeByteString(item.key());
   }
 
   /** Writes one item of {@code show}, in the format of its record kind. */
   public void writeRecord(JsonNode json) {
     RecordView item = new RecordView(json);
     if (item.hasValueAsDisplayText()) {
-      writeGenericRecord(item);
+      writeRecordWithPreformattedValue(item);
     } else if (item.hasPacketTimestamps()) {
-      writeRecentEntry(json);
+      writeXtRecentEntry(json);
     } else {
       writeSession(json);
     }
@@ -96,27 +96,27 @@ public final class LegacyListingWriter {
    * Writes a record of a kind that the legacy daemon did not support, such as an nftables element.
    * The daemon supplies the record's value as ready-made text.
    */
-  private void writeGenericRecord(RecordView item) {
-    writeTableHeaderIfNew(item);
-    String recordKey = item.hasKey() ? formatKey(item) : item.address();
+  private void writeRecordWithPreformattedValue(RecordView item) {
+    writeHeaderIfTableChanged(item);
+    String recordKey = item.hasKey() ? formatKeyOrAlias(item) : item.backendOrClientAddress();
     String text = item.valueAsDisplayText();
     String to = text.startsWith("->") ? " " : ": ";
-    writeLatin1(" " + recordKey + to + TerminalEscaper.escapeBytes(text) + "\n");
+    writeLatin1(" " + recordKey + to + TerminalEscaper.escapeByteString(text) + "\n");
   }
 
   /** Writes one xt_recent entry of {@code show recent}. Entries must arrive grouped by table. */
-  public void writeRecentEntry(JsonNode json) {
+  public void writeXtRecentEntry(JsonNode json) {
     RecordView item = new RecordView(json);
-    writeTableHeaderIfNew(item);
-    StringBuilder line = new StringBuilder(" src: ").append(item.address());
-    line.append("ttl: ").append(item.ttl());
+    writeHeaderIfTableChanged(item);
+    StringBuilder line = new StringBuilder(" src: ").append(item.backendOrClientAddress());
+    line.append("ttl: ").append(item.packetTtl());
     line.append(" last seen: ").append(item.lastSeenMs());
     line.append(" old packets: ").append(item.packetTimestampsMs().size());
     item.packetTimestampsMs().forEach(stamp -> line.append(' ').append(stamp));
     writeUtf8(line.append('\n').toString());
   }
 
-  private void writeTableHeaderIfNew(RecordView item) {
+  private void writeHeaderIfTableChanged(RecordView item) {
     String table = item.farmOrTableName();
     if (!table.equals(scope)) {
       scope = table;
@@ -125,7 +125,7 @@ public final class LegacyListingWriter {
   }
 
   /** Writes the record count of one farm, table or map. */
-  public void writeCount(JsonNode json) {
+  public void writeRecordCount(JsonNode json) {
     RecordCountItem item = new RecordCountItem(json);
     String name = TerminalEscaper.escape(item.farmOrTableName());
     if (item.hasCountsPerService()) {

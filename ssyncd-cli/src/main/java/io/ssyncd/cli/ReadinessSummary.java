@@ -36,7 +36,7 @@ public final class ReadinessSummary {
     if (isInMaintenance(member)) {
       return "maintenance";
     }
-    return switch (member.readinessReport().state()) {
+    return switch (member.readinessReport().overallReadiness()) {
       case "ready" -> "ready";
       case "catching-up" -> "catching up";
       case "" -> "unknown";
@@ -46,7 +46,7 @@ public final class ReadinessSummary {
 
   /** Returns whether the member reports that it is in maintenance mode. */
   public static boolean isInMaintenance(MemberView member) {
-    return member.readinessReport().components().stream()
+    return member.readinessReport().readinessPerComponent().stream()
         .anyMatch(subject -> subject.componentName().equals(MemberReadiness.MAINTENANCE));
   }
 
@@ -56,9 +56,10 @@ public final class ReadinessSummary {
    */
   public static Optional<ComponentReadiness> worstReadinessProblem(MemberView member) {
     ComponentReadiness worst = null;
-    for (ComponentReadiness subject : member.readinessReport().components()) {
-      if (!subject.isCausedByConfiguration()
-          && rankByFailoverImpact(subject) > (worst == null ? 0 : rankByFailoverImpact(worst))) {
+    for (ComponentReadiness subject : member.readinessReport().readinessPerComponent()) {
+      if (!subject.isProblemCausedByDeliberateSetting()
+          && failoverImpactSeverity(subject)
+              > (worst == null ? 0 : failoverImpactSeverity(worst))) {
         worst = subject;
       }
     }
@@ -70,7 +71,7 @@ public final class ReadinessSummary {
    * A higher number is worse. An unknown impact, which a newer ssyncd may report, ranks just above
    * a delay.
    */
-  private static int rankByFailoverImpact(ComponentReadiness component) {
+  private static int failoverImpactSeverity(ComponentReadiness component) {
     return switch (component.failoverImpact()) {
       case "none" -> 0;
       case "delay" -> 1;
@@ -96,8 +97,8 @@ public final class ReadinessSummary {
     for (MemberView member : status.members()) {
       ReadinessView readiness = member.readinessReport();
       boolean older = !readiness.wasReportedByMember();
-      for (ComponentReadiness subject : readiness.components()) {
-        if (older || subject.isCausedByConfiguration()) {
+      for (ComponentReadiness subject : readiness.readinessPerComponent()) {
+        if (older || subject.isProblemCausedByDeliberateSetting()) {
           lines.add(
               "A failover to "
                   + member.name()

@@ -40,7 +40,7 @@ public final class SessionLocationText {
     if (session.hasNftElementValue()) {
       return session.nftElementValue();
     }
-    String address = TerminalEscaper.decodeByteStringAsUtf8(session.address());
+    String address = TerminalEscaper.decodeByteStringAsUtf8(session.backendOrClientAddress());
     if (session.hasBackendPort()) {
       return (address.contains(":") ? "[" + address + "]" : address) + ":" + session.backendPort();
     }

@@ -40,7 +40,11 @@ public final class StatusSummary {
       return "NONE";
     }
     String state =
-        members(status).filter(status::isLeader).map(MemberView::state).findFirst().orElse("");
+        members(status)
+            .filter(status::isLeader)
+            .map(MemberView::lifecycleState)
+            .findFirst()
+            .orElse("");
     return formatName.apply(leader.get())
         + switch (state) {
           case "INGESTING" -> ", replicating its changes to the other members";
@@ -159,7 +163,7 @@ public final class StatusSummary {
   public static String describeFileSets(StatusResponse status, UnaryOperator<String> formatName) {
     List<String> differing = new ArrayList<>();
     for (FileSetSummary set : status.fileSetSummaries()) {
-      if (!set.isEqualOnAllMembers()) {
+      if (!set.areFilesEqualOnAllMembers()) {
         List<String> members = new ArrayList<>();
         set.differingMembers().forEach(member -> members.add(formatName.apply(member)));
         differing.add(
@@ -176,7 +180,8 @@ public final class StatusSummary {
   }
 
   /** Returns a summary that names the members for which a rolling upgrade is waiting. */
-  public static String describeUpgrade(StatusResponse status, UnaryOperator<String> formatName) {
+  public static String describeMembersAwaitingUpgrade(
+      StatusResponse status, UnaryOperator<String> formatName) {
     List<String> awaited = new ArrayList<>();
     status.membersAwaitingUpgrade().forEach(member -> awaited.add(formatName.apply(member)));
     return "waiting for "

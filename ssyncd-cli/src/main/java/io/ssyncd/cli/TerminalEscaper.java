@@ -34,7 +34,7 @@ public final class TerminalEscaper {
    * Escapes a byte string, such as a session key, that has one ISO-8859-1 character for each byte.
    * Printable UTF-8 sequences are kept; control characters of either encoding are escaped.
    */
-  public static String escapeBytes(String latin1) {
+  public static String escapeByteString(String latin1) {
     StringBuilder out = new StringBuilder(latin1.length());
     int i = 0;
     while (i < latin1.length()) {

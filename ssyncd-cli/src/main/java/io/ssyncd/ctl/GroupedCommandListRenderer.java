@@ -14,7 +14,7 @@ final class GroupedCommandListRenderer implements IHelpSectionRenderer {
   private static final int INDENT = 2;
 
   /** Replaces picocli's flat command list with the grouped list. */
-  static void install(CommandLine line) {
+  static void replaceDefaultCommandList(CommandLine line) {
     Map<String, IHelpSectionRenderer> sections = line.getHelpSectionMap();
     sections.put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING, unused -> "%n".formatted());
     sections.put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, new GroupedCommandListRenderer());

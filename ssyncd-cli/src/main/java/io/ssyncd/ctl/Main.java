@@ -115,7 +115,7 @@ public final class Main implements Runnable, CliContext.Provider {
 
   public static int run(Terminal terminal, PrintStream out, PrintStream err, String... args) {
     Main main = new Main(out, err, terminal);
-    CommandLine line = main.commandLine(CommandGroup.commandsToLoad(args));
+    CommandLine line = main.commandLine(CommandGroup.commandClassesNeededForArguments(args));
     line.setExecutionExceptionHandler(
         (e, command, result) -> {
           if (e instanceof ControlException refused) {
@@ -132,7 +132,7 @@ public final class Main implements Runnable, CliContext.Provider {
    */
   public static CommandLine commandLine() {
     return new Main(System.out, System.err, Terminal.current())
-        .commandLine(CommandGroup.commandsToLoad());
+        .commandLine(CommandGroup.commandClassesNeededForArguments());
   }
 
   /** Returns the command names grouped by help heading, in the order of the help output. */
@@ -158,7 +158,7 @@ public final class Main implements Runnable, CliContext.Provider {
     if (commandClasses.size() > 1) {
       // List the subcommands under group headings in the help output. If only one subcommand was
       // loaded, to make ssyncdctl start faster, there is nothing to group.
-      GroupedCommandListRenderer.install(line);
+      GroupedCommandListRenderer.replaceDefaultCommandList(line);
     }
     configureExitCodes(line);
     return line;

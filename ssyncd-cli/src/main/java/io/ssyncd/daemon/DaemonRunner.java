@@ -8,7 +8,7 @@ import io.ssyncd.daemon.control.socket.ControlSockets;
 import io.ssyncd.daemon.control.status.StatusPageData;
 import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
 import io.ssyncd.daemon.hooks.HookRunner;
-import io.ssyncd.daemon.legacy.LegacySsyncdCompatibilityServices;
+import io.ssyncd.daemon.legacy.LegacyCompatibilityServices;
 import io.ssyncd.daemon.metrics.HookMetricsCollector;
 import io.ssyncd.daemon.metrics.MetricsServer;
 import io.ssyncd.daemon.metrics.StandbySyncMetricsCollector;
@@ -105,7 +105,7 @@ final class DaemonRunner {
           break;
         }
         systemd.setStatusSupplier(
-            () -> SystemdNotifier.DaemonStatusReport.running(disk.statusMessage()));
+            () -> SystemdNotifier.DaemonStatusReport.running(disk.waitingForSpaceMessage()));
         disk.awaitFreeSpace(exitCode);
       } while (!exitCode.isDone());
       return exitCode.getNow(ExitCode.INTERNAL);
@@ -126,8 +126,7 @@ final class DaemonRunner {
     try (HookRunner hooks = startHooks();
         OptionalServices optionalServices = new OptionalServices(settings, hooks);
         SyncNode node = SyncNodeFactory.create(settings, optionalServices.clusterServices());
-        LegacySsyncdCompatibilityServices legacy =
-            new LegacySsyncdCompatibilityServices(settings, node);
+        LegacyCompatibilityServices legacy = new LegacyCompatibilityServices(settings, node);
         ControlSockets control = openControlSockets(node, legacy, optionalServices, reload)) {
       node.onChange(hooks);
       node.onChange(legacy);
@@ -149,10 +148,10 @@ final class DaemonRunner {
       // could count as a running daemon. keepalived could also act on a stale track file from the
       // previous daemon.
       if (setsProcessName) {
-        ProcessName.renameCurrentProcess("ssyncd");
+        ProcessRenamer.renameCurrentProcess("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
         markerProcess =
-            ProcessName.startChildForKeepalivedToTrackOnOldKernel(
+            ProcessRenamer.startChildForKeepalivedToTrackOnOldKernel(
                 System.getProperty("os.version"), link);
       }
       reload
@@ -164,7 +163,7 @@ final class DaemonRunner {
               ReloadableKeys.METRICS,
               (next, changed) -> restartMetricsServer(node, hooks, legacy, optionalServices))
           .registerComponentForConfigKeys(
-              ReloadableKeys.reloadableReplicationKeysRegex(),
+              ReloadableKeys.regexForReloadableReplicationKeys(),
               (next, changed) ->
                   node.exchange(
                       next.node(), next.kinds(), new ReconnectAfterConfigReloadPredicate(changed)));
@@ -217,12 +216,12 @@ final class DaemonRunner {
     for (FileSet set : settings.files().orElse(List.of())) {
       boolean replicatedHere = set.isReplicatedTo(log.member(), log.self().witness());
       reload.registerComponentForConfigKeys(
-          ReloadableKeys.reloadableFileSetKeysRegex(set.name()),
+          ReloadableKeys.regexForReloadableKeysOfFileSet(set.name()),
           (next, changed) -> {
             // A member that does not replicate this file set has nothing to reconfigure. On such a
             // member, the reload succeeds without any effect.
             if (replicatedHere) {
-              sets.reconfigure(set, next.files().orElse(List.of()));
+              sets.applyReloadedFileSetSettings(set, next.files().orElse(List.of()));
             }
           });
     }
@@ -230,7 +229,7 @@ final class DaemonRunner {
 
   private ControlSockets openControlSockets(
       SyncNode node,
-      LegacySsyncdCompatibilityServices legacy,
+      LegacyCompatibilityServices legacy,
       OptionalServices optionalServices,
       ReloadHandler reload)
       throws IOException {
@@ -259,7 +258,7 @@ final class DaemonRunner {
   private synchronized void restartMetricsServer(
       SyncNode node,
       HookRunner hooks,
-      LegacySsyncdCompatibilityServices legacy,
+      LegacyCompatibilityServices legacy,
       OptionalServices optionalServices)
       throws IOException {
     closeMetrics();
@@ -281,7 +280,7 @@ final class DaemonRunner {
   private @Nullable MetricsServer startMetricsServer(
       SyncNode node,
       HookRunner hooks,
-      LegacySsyncdCompatibilityServices legacy,
+      LegacyCompatibilityServices legacy,
       OptionalServices optionalServices) {
     if (settings.metrics().isEmpty()) {
       return null;

@@ -176,9 +176,12 @@ final class FilePermissionMonitor implements StatusPart {
     NodeConfig.Promotion promotion = settings.node().promotion();
     promotion
         .trackFile()
-        .ifPresent(file -> addFileAndDirectory(pathsBySettingName, "promotion.track-file", file));
+        .ifPresent(
+            file ->
+                addFileAndParentToCheckedPaths(pathsBySettingName, "promotion.track-file", file));
     Optional<Path> fifo = promotion.following().notifyFifo();
-    fifo.ifPresent(file -> addFileAndDirectory(pathsBySettingName, "promotion.notify-fifo", file));
+    fifo.ifPresent(
+        file -> addFileAndParentToCheckedPaths(pathsBySettingName, "promotion.notify-fifo", file));
   }
 
   /**
@@ -186,7 +189,7 @@ final class FilePermissionMonitor implements StatusPart {
    * the file's directory, because any user who can write to the directory could create the file
    * first.
    */
-  private static void addFileAndDirectory(
+  private static void addFileAndParentToCheckedPaths(
       Map<String, Object> pathsBySettingName, String settingName, Path file) {
     pathsBySettingName.put(settingName, file);
     pathsBySettingName.put("the directory of " + settingName, file.resolveSibling(""));

@@ -58,7 +58,7 @@ final class FreeDiskSpaceWaiter {
   }
 
   /** Returns the message that tells operators that the daemon is waiting for free disk space. */
-  String statusMessage() {
+  String waitingForSpaceMessage() {
     return statusMessage;
   }
 

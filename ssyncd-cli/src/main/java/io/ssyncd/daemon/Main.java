@@ -2,13 +2,13 @@ package io.ssyncd.daemon;
 
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.UsageErrorHandler;
-import io.ssyncd.daemon.check.SettingsHostCompatibilityCheck;
+import io.ssyncd.daemon.check.HostRequirementsCheck;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.data.DatasetServiceFactory;
 import io.ssyncd.daemon.pair.DetachedDaemonLauncher;
-import io.ssyncd.daemon.pair.PairOptions;
-import io.ssyncd.daemon.pair.PairStartup;
-import io.ssyncd.daemon.pair.PairStartupException;
+import io.ssyncd.daemon.pair.PairModeOptions;
+import io.ssyncd.daemon.pair.PairModeStartup;
+import io.ssyncd.daemon.pair.PairModeStartupException;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
@@ -107,7 +107,7 @@ public final class Main implements Callable<Integer> {
       description = "With -d, write the log to FILE (default: ${DEFAULT-VALUE}).")
   private Path logFile = Path.of("");
 
-  @Mixin private PairOptions pair = new PairOptions();
+  @Mixin private PairModeOptions pair = new PairModeOptions();
 
   @Spec private CommandSpec spec = CommandSpec.create();
 
@@ -197,10 +197,10 @@ public final class Main implements Callable<Integer> {
     }
     try {
       Optional<Settings> settings =
-          PairStartup.buildSettingsAndJoinMasterIfNeeded(
-              pair, () -> ProcessName.renameCurrentProcess("ssyncd"));
+          PairModeStartup.buildSettingsAndJoinMasterIfNeeded(
+              pair, () -> ProcessRenamer.renameCurrentProcess("ssyncd"));
       return settings.isPresent() ? runDaemon(settings.get(), null) : ExitCode.OK;
-    } catch (PairStartupException e) {
+    } catch (PairModeStartupException e) {
       return reportStartFailure(e.exitCode(), String.valueOf(e.getMessage()));
     }
   }
@@ -238,7 +238,7 @@ public final class Main implements Callable<Integer> {
    * of a warning. Notes do not change the verdict, because scripts may match its text.
    */
   private static void printCheckResult(Settings settings, Path file) {
-    SettingsHostCompatibilityCheck setup = new SettingsHostCompatibilityCheck(settings);
+    HostRequirementsCheck setup = new HostRequirementsCheck(settings);
     boolean fine = true;
     for (Warning each :
         collectStartupWarnings(
@@ -249,7 +249,7 @@ public final class Main implements Callable<Integer> {
     }
     String verdict = fine ? " is fine" : " can start, but has warnings";
     System.out.println(file + ": " + settings.node().name() + verdict);
-    System.out.println(TerminalEscaper.escape(setup.summary()));
+    System.out.println(TerminalEscaper.escape(setup.describeReplicatedDataAndListenAddresses()));
   }
 
   private int startDaemonInBackground(Path socket, boolean awaitLeadership)
@@ -271,7 +271,7 @@ public final class Main implements Callable<Integer> {
     // A daemon without a configuration file runs in pair mode. Skip the host checks in that mode,
     // because the addresses come from the host's own interfaces.
     List<Warning> setup =
-        configFile == null ? List.of() : new SettingsHostCompatibilityCheck(settings).warnings();
+        configFile == null ? List.of() : new HostRequirementsCheck(settings).warnings();
     for (Warning warning : collectStartupWarnings(settings, files, setup)) {
       logger().warn("{}: {}", warning.code(), warning.text());
       if (DetachedDaemonLauncher.isBackgroundDaemonProcess()) {

@@ -100,7 +100,7 @@ final class TlsCommand implements Callable<Integer> {
       CommandLine line = Objects.requireNonNull(spec).commandLine();
       Set<String> names = validateNames(line, members);
       validateNames(line, List.of(cluster));
-      return runAndGetExitCode(
+      return runAndMapIoErrorToExitCode(
           line,
           () -> {
             printProgress(line, "Creating the CA of cluster " + cluster + ".");
@@ -154,12 +154,12 @@ final class TlsCommand implements Callable<Integer> {
       CommandLine line = Objects.requireNonNull(spec).commandLine();
       Path to = out == null ? dir : out;
       Set<String> names = validateNames(line, members);
-      return runAndGetExitCode(
+      return runAndMapIoErrorToExitCode(
           line,
           () -> {
             issueCertificates(line, Authority.open(dir), names, days, to);
             line.getOut().println("Created in " + to.toAbsolutePath() + ":");
-            printMemberFiles(line.getOut(), names);
+            printWhereToCopyMemberCertificates(line.getOut(), names);
             line.getOut()
                 .println("A running daemon loads replaced certificate files automatically.");
           });
@@ -199,7 +199,7 @@ final class TlsCommand implements Callable<Integer> {
     void run() throws IOException;
   }
 
-  private static int runAndGetExitCode(CommandLine commandLine, IoAction work) {
+  private static int runAndMapIoErrorToExitCode(CommandLine commandLine, IoAction work) {
     try {
       work.run();
       return ExitCode.OK;
@@ -230,7 +230,7 @@ final class TlsCommand implements Callable<Integer> {
         "  "
             + Authority.KEY
             + "   do not copy; keep it secret, because it can certify new members");
-    printMemberFiles(out, memberNames);
+    printWhereToCopyMemberCertificates(out, memberNames);
     out.println();
     out.println("Copy the files to /etc/ssyncd on each member.");
     out.println("Make each key file readable only by the daemon's user.");
@@ -243,7 +243,7 @@ final class TlsCommand implements Callable<Integer> {
     out.println("    }");
   }
 
-  private static void printMemberFiles(PrintWriter out, Set<String> names) {
+  private static void printWhereToCopyMemberCertificates(PrintWriter out, Set<String> names) {
     names.forEach(
         each -> out.println("  " + each + ".crt, " + each + ".key   copy to " + each + " only"));
   }

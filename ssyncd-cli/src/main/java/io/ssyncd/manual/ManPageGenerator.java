@@ -80,11 +80,11 @@ public final class ManPageGenerator {
             + " response. Errors and progress reports go to standard error. In a terminal,"
             + " destructive commands ask for confirmation. ssyncdctl COMMAND --help describes a"
             + " single command.");
-    CommandPage commands = new CommandPage(page);
+    CommandManPageRenderer commands = new CommandManPageRenderer(page);
     page.appendSectionHeading("OPTIONS");
     commands.appendGlobalOptions(line.getCommandSpec());
     page.appendSectionHeading("COMMANDS");
-    Map<String, CommandLine> subcommands = CommandPage.subcommandsByName(line);
+    Map<String, CommandLine> subcommands = CommandManPageRenderer.subcommandsByName(line);
     io.ssyncd.ctl.Main.commandNamesByHeading()
         .forEach(
             (words, names) -> {
@@ -124,7 +124,7 @@ public final class ManPageGenerator {
     page.appendParagraph(
         "By default, the daemon runs in the foreground and logs to standard error. Use ssyncdctl(1)"
             + " to inspect and control it.");
-    CommandPage commands = new CommandPage(page);
+    CommandManPageRenderer commands = new CommandManPageRenderer(page);
     page.appendSectionHeading("OPTIONS");
     commands.appendOptions(
         io.ssyncd.daemon.Main.optionsNotSpecificToPairMode(line.getCommandSpec()));

@@ -102,11 +102,11 @@ class HelpTest {
 
   @Test
   void loadsOnlyTheClassOfTheRequestedCommand() {
-    assertThat(CommandGroup.commandsToLoad("-o", "json", "status"))
+    assertThat(CommandGroup.commandClassesNeededForArguments("-o", "json", "status"))
         .isEqualTo(List.of(StatusCommand.class));
-    assertThat(CommandGroup.commandsToLoad("statsu"))
+    assertThat(CommandGroup.commandClassesNeededForArguments("statsu"))
         .hasSameSizeAs(CommandGroup.allCommandsByName().keySet());
-    assertThat(CommandGroup.commandsToLoad("status", "--help"))
+    assertThat(CommandGroup.commandClassesNeededForArguments("status", "--help"))
         .hasSameSizeAs(CommandGroup.allCommandsByName().keySet());
   }
 

@@ -62,7 +62,9 @@ class ManPageGeneratorTest {
         example = line.equals(".EX") || (example && !line.equals(".EE"));
         if (example) {
           String shown = line.replace("\\-", "-").replace("\\&", "").replace("\\e", "\\");
-          assertThat(shown.length()).as(line).isLessThanOrEqualTo(CommandPage.EXAMPLE_WIDTH);
+          assertThat(shown.length())
+              .as(line)
+              .isLessThanOrEqualTo(CommandManPageRenderer.EXAMPLE_WIDTH);
         }
       }
     }

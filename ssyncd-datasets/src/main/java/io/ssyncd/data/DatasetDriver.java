@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * Manages one ZFS or btrfs dataset on the local disk. The dataset is either live (writable by
  * applications) or a read-only replica. Used by one thread.
  *
- * <p>To make a replica live, call {@link #prepareToPromoteReplica} and then {@link
+ * <p>To make a replica live, call {@link #beginPromotionAndGetLiveDatasetId} and then {@link
  * #makeAvailableToApplications}. To turn a live dataset into a replica, call {@link
  * #makeUnavailableToApplications}, take a last snapshot, and call {@link
  * #convertLiveDatasetToReplica}.
@@ -119,11 +119,12 @@ public interface DatasetDriver {
    *     any preserved copy that this call creates.
    * @return the ZFS GUID or btrfs UUID that the writable dataset will have
    */
-  String prepareToPromoteReplica(GenerationName newestSnapshot, long epoch) throws IOException;
+  String beginPromotionAndGetLiveDatasetId(GenerationName newestSnapshot, long epoch)
+      throws IOException;
 
   /**
    * Moves the dataset to the location that applications use, and verifies that it is accessible
-   * there. Call this after {@link #prepareToPromoteReplica}, or to undo {@link
+   * there. Call this after {@link #beginPromotionAndGetLiveDatasetId}, or to undo {@link
    * #makeUnavailableToApplications}.
    *
    * @param epoch the Raft log index at which the leadership began. It becomes part of the name of
@@ -135,7 +136,7 @@ public interface DatasetDriver {
    * Returns an object from which another member can pull the given generation (snapshot). The
    * generation must be complete on this disk.
    */
-  SnapshotOffer offerSnapshotForTransfer(GenerationName name) throws IOException;
+  SnapshotOffer createSnapshotOffer(GenerationName name) throws IOException;
 
   /**
    * Updates the local replica by pulling the named snapshot from another member.

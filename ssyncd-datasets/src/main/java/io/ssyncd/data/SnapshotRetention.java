@@ -22,7 +22,7 @@ public record SnapshotRetention(int seconds, int minutes, int hours, int days) {
    *
    * @param all the existing snapshots, oldest first
    */
-  public Set<GenerationName> selectRetained(List<Generation> all) {
+  public Set<GenerationName> selectSnapshotsToKeep(List<Generation> all) {
     Set<GenerationName> retained = new HashSet<>();
     retainNewestOfEachPeriod(all, Math.max(1, seconds), TimeUnit.SECONDS, retained);
     retainNewestOfEachPeriod(all, minutes, TimeUnit.MINUTES, retained);

@@ -30,7 +30,7 @@ import java.util.function.ToLongFunction;
 public final class ManifestCodec {
   /** The maximum total number of files, links and directories in a manifest. */
   public static final int MAX_ENTRIES =
-      FileSetContentRules.MAX_FILES + FileSetContentRules.MAX_DIRECTORIES;
+      FileSetContentValidator.MAX_FILES + FileSetContentValidator.MAX_DIRECTORIES;
 
   /** An upper bound on the size of an encoded manifest. */
   public static final int MAX_BYTES = 32 * 1024 * 1024;
@@ -86,7 +86,7 @@ public final class ManifestCodec {
   /**
    * Decodes and validates a manifest, which may come from another member.
    *
-   * @throws IOException if the data is corrupt or violates {@link FileSetContentRules}
+   * @throws IOException if the data is corrupt or violates {@link FileSetContentValidator}
    */
   public static Manifest decode(byte[] bytes) throws IOException {
     DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes));
@@ -114,7 +114,7 @@ public final class ManifestCodec {
           "the file list is corrupt: it has " + in.available() + " trailing bytes");
     }
     try {
-      FileSetContentRules.validateEntries(entries);
+      FileSetContentValidator.validateEntries(entries);
     } catch (FileSetRefusedException e) {
       throw new IOException("the file list is invalid: " + e.getMessage(), e);
     }

@@ -25,7 +25,7 @@ public record OverwrittenLocalEdit(
     this(path, copy, cause, base, version, "");
   }
 
-  public boolean hasCopy() {
+  public boolean hasConflictCopy() {
     return undoneOwnerAndMode.isEmpty();
   }
 
@@ -64,7 +64,7 @@ public record OverwrittenLocalEdit(
   }
 
   /** Returns the cause as a clause that can follow "because" in a message. */
-  public String describeCause() {
+  public String describeWhyOverwritten() {
     return cause.format.replace("%d", Long.toString(overwritingVersion));
   }
 }

@@ -28,7 +28,7 @@ public final class RevertedLocalChanges {
    * @param afterInstall the entries after the installation
    * @return each affected path, with a description of its state in {@code afterLocalEdits}
    */
-  public static SortedMap<String, String> findRevertedChanges(
+  public static SortedMap<String, String> findUndoneDeletionsAndPermissionChanges(
       Map<String, TreeEntry> beforeLocalEdits,
       Map<String, TreeEntry> afterLocalEdits,
       Map<String, TreeEntry> afterInstall) {
@@ -44,7 +44,7 @@ public final class RevertedLocalChanges {
     }
     // When a deleted file is restored, do not also report its restored parent directories.
     for (Map.Entry<String, String> each : Map.copyOf(undone).entrySet()) {
-      undone.remove(FileSetContentRules.parentPath(each.getKey()), DELETED);
+      undone.remove(FileSetContentValidator.parentPath(each.getKey()), DELETED);
     }
     return undone;
   }

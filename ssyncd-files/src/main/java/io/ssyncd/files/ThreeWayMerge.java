@@ -46,9 +46,9 @@ public final class ThreeWayMerge {
     for (TreeEntry entry : incoming.values()) {
       if (!hasSameContent(entry, base.get(entry.path()))
           && hasSameContent(entry, merged.get(entry.path()))) {
-        for (String at = FileSetContentRules.parentPath(entry.path());
+        for (String at = FileSetContentValidator.parentPath(entry.path());
             !at.isEmpty();
-            at = FileSetContentRules.parentPath(at)) {
+            at = FileSetContentValidator.parentPath(at)) {
           if (!isDirectory(merged.get(at))) {
             merged.put(at, Objects.requireNonNull(incoming.get(at)));
           }
@@ -58,12 +58,12 @@ public final class ThreeWayMerge {
     // Make the merged tree consistent. Drop an entry if one of its parent directories has become a
     // file or link. Otherwise add any parent directories that the entry lacks.
     for (String path : List.copyOf(merged.keySet())) {
-      if (isBelowFile(path, merged)) {
+      if (hasNonDirectoryAncestor(path, merged)) {
         merged.remove(path);
       } else {
-        for (String at = FileSetContentRules.parentPath(path);
+        for (String at = FileSetContentValidator.parentPath(path);
             !at.isEmpty();
-            at = FileSetContentRules.parentPath(at)) {
+            at = FileSetContentValidator.parentPath(at)) {
           merged.computeIfAbsent(at, up -> local.getOrDefault(up, incoming.get(up)));
         }
       }
@@ -81,7 +81,7 @@ public final class ThreeWayMerge {
             && !hasSameContent(local, incoming)
             && (incoming == null
                 || hasSameContent(incoming, base)
-                || history.hadSameContentEarlier(incoming));
+                || history.hadSameContentSinceBaseVersion(incoming));
     TreeEntry content = keepsLocal ? local : incoming;
     if (local == null || incoming == null || content == null || local.type() != incoming.type()) {
       return content;
@@ -148,10 +148,10 @@ public final class ThreeWayMerge {
     return entry != null && entry.type() == Type.DIRECTORY;
   }
 
-  private static boolean isBelowFile(String path, Map<String, TreeEntry> entries) {
-    for (String at = FileSetContentRules.parentPath(path);
+  private static boolean hasNonDirectoryAncestor(String path, Map<String, TreeEntry> entries) {
+    for (String at = FileSetContentValidator.parentPath(path);
         !at.isEmpty();
-        at = FileSetContentRules.parentPath(at)) {
+        at = FileSetContentValidator.parentPath(at)) {
       if (entries.containsKey(at) && !isDirectory(entries.get(at))) {
         return true;
       }

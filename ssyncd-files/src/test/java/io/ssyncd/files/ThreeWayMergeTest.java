@@ -115,7 +115,7 @@ class ThreeWayMergeTest {
       Map<String, TreeEntry> incoming = tree(randomTree(random, "")).byPath();
       Manifest merged =
           ThreeWayMerge.mergeTrees(base, tree(randomTree(random, "")).byPath(), incoming, history);
-      FileSetContentRules.validateEntries(merged.entries());
+      FileSetContentValidator.validateEntries(merged.entries());
       assertThat(ThreeWayMerge.mergeTrees(base, merged.byPath(), incoming, history))
           .as("seed %d, round %d", seed, round)
           .isEqualTo(merged);

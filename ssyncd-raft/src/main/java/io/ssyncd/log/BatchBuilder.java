@@ -149,7 +149,7 @@ public final class BatchBuilder {
    */
   public byte[] encode(String ingester, long epoch, long sequence) {
     byte[] name = EntryCodec.encodeMemberName(ingester);
-    return allocateEntry(EntryCodec.BATCH, EntryCodec.batchHeaderSize(name))
+    return allocateEntryBufferWithHeader(EntryCodec.BATCH, EntryCodec.batchHeaderSize(name))
         .put((byte) name.length)
         .put(name)
         .putLong(epoch)
@@ -169,7 +169,7 @@ public final class BatchBuilder {
    * @param number the part's consecutive number, starting at 1
    */
   public byte[] encodePart(UUID request, int number) {
-    return allocateEntry(EntryCodec.RESTORE, EntryCodec.PART_HEADER)
+    return allocateEntryBufferWithHeader(EntryCodec.RESTORE, EntryCodec.PART_HEADER)
         .putLong(request.getMostSignificantBits())
         .putLong(request.getLeastSignificantBits())
         .put((byte) EntryCodec.RESTORE_PART)
@@ -195,7 +195,7 @@ public final class BatchBuilder {
       throw new IllegalArgumentException(
           "a log entry that purges records cannot be padded to " + length + " bytes");
     }
-    return allocateEntry(EntryCodec.PURGE, EntryCodec.PURGE_HEADER + padding)
+    return allocateEntryBufferWithHeader(EntryCodec.PURGE, EntryCodec.PURGE_HEADER + padding)
         .put((byte) (last ? 1 : 0))
         .putShort((short) scopeCount)
         .putShort((short) count)
@@ -209,11 +209,11 @@ public final class BatchBuilder {
    * Allocates a buffer for the complete log entry, and writes the leading fields up to and
    * including the entry type.
    */
-  private ByteBuffer allocateEntry(int type, int headerBytes) {
+  private ByteBuffer allocateEntryBufferWithHeader(int type, int headerBytes) {
     // EntryCodec.allocateEntry expects the length without the two bytes for the format version and
     // entry type. The header size includes those bytes, so subtract them.
     int length = headerBytes - 2 + scopes.position() + mutations.position();
-    return EntryCodec.allocateEntry(forms, type, length);
+    return EntryCodec.allocateEntryBufferWithHeader(forms, type, length);
   }
 
   private static void writeMutation(Mutation mutation, int scopeIndex, ByteBuffer buffer) {

@@ -159,10 +159,10 @@ public final class EntryCodec {
       return encode(batch);
     } else if (entry instanceof Entry.Open open) {
       byte[] name = encodeMemberName(open.ingester());
-      ByteBuffer to = allocateEntry(OPEN, 1 + name.length + 16);
+      ByteBuffer to = allocateEntryBufferWithHeader(OPEN, 1 + name.length + 16);
       return putUuid(putName(to, name), open.request()).array();
     } else if (entry instanceof Entry.Mark mark) {
-      return putUuid(allocateEntry(MARK, 16), mark.request()).array();
+      return putUuid(allocateEntryBufferWithHeader(MARK, 16), mark.request()).array();
     } else if (entry instanceof Entry.Restore restore) {
       return encode(restore);
     } else if (entry instanceof Entry.Purge purge) {
@@ -173,7 +173,7 @@ public final class EntryCodec {
         throw new IllegalArgumentException(
             "a state machine's log entry of " + length + " bytes exceeds the size limit");
       }
-      ByteBuffer to = allocateEntry(Set.of(service.service()), SERVICE, length);
+      ByteBuffer to = allocateEntryBufferWithHeader(Set.of(service.service()), SERVICE, length);
       service.content().writeTo(to);
       return to.array();
     }
@@ -244,7 +244,9 @@ public final class EntryCodec {
       return builder.encodePart(restore.request(), part.number());
     }
     ByteBuffer to =
-        putUuid(allocateEntry(RESTORE, 16 + 1 + restoreStepBodySize(step)), restore.request());
+        putUuid(
+            allocateEntryBufferWithHeader(RESTORE, 16 + 1 + restoreStepBodySize(step)),
+            restore.request());
     if (step instanceof Entry.RestoreStep.Begin begin) {
       to.put((byte) RESTORE_BEGIN).putLong(begin.savedAtMs());
     } else if (step instanceof Entry.RestoreStep.End end) {
@@ -276,7 +278,8 @@ public final class EntryCodec {
       }
       byte[] name = scope == null ? new byte[0] : encodeUtf8(scope.name());
       int length = 16 + 3 + (scope == null ? 0 : 1 + name.length);
-      ByteBuffer to = allocateEntry(requiredFormatExtensions(clear.kind()), COMMAND, length);
+      ByteBuffer to =
+          allocateEntryBufferWithHeader(requiredFormatExtensions(clear.kind()), COMMAND, length);
       putUuid(to, command.request()).put((byte) CLEAR).put((byte) clear.kind().code());
       return scope == null ? to.put((byte) 0).array() : putName(to.put((byte) 1), name).array();
     } else if (operation instanceof Entry.Operation.StartFeed start) {
@@ -289,20 +292,22 @@ public final class EntryCodec {
   private static byte[] encodeStartOrStopCommand(UUID requestId, int operationCode, Feed feed) {
     byte[] name = encodeUtf8(feed.name());
     ByteBuffer to =
-        allocateEntry(requiredFormatExtensions(feed.kind()), COMMAND, 16 + 2 + 1 + name.length);
+        allocateEntryBufferWithHeader(
+            requiredFormatExtensions(feed.kind()), COMMAND, 16 + 2 + 1 + name.length);
     putUuid(to, requestId);
     return putName(to.put((byte) operationCode).put((byte) feed.kind().code()), name).array();
   }
 
-  private static ByteBuffer allocateEntry(int type, int length) {
-    return allocateEntry(Set.of(), type, length);
+  private static ByteBuffer allocateEntryBufferWithHeader(int type, int length) {
+    return allocateEntryBufferWithHeader(Set.of(), type, length);
   }
 
   /**
    * Allocates an entry's buffer and writes the header up to the entry type, leaving {@code length}
    * bytes for the body.
    */
-  static ByteBuffer allocateEntry(Set<Integer> formatExtensions, int type, int length) {
+  static ByteBuffer allocateEntryBufferWithHeader(
+      Set<Integer> formatExtensions, int type, int length) {
     ByteBuffer to =
         ByteBuffer.allocate(2 + formatExtensionListSize(formatExtensions.size()) + length);
     if (formatExtensions.isEmpty()) {

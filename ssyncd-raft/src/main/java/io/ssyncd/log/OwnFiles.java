@@ -80,7 +80,7 @@ public final class OwnFiles {
             Integer.toOctalString(mode));
         return;
       }
-      if (restrictToOwner(directory)) {
+      if (removeGroupAndOtherPermissionsIfAny(directory)) {
         log.warn(
             "Other users could access {} (mode {}). ssyncd has removed their permissions.",
             directory,
@@ -109,7 +109,10 @@ public final class OwnFiles {
    */
   public static void closeOne(Path file) {
     try {
-      boolean unused = !Files.isSymbolicLink(file) && Files.exists(file) && restrictToOwner(file);
+      boolean unused =
+          !Files.isSymbolicLink(file)
+              && Files.exists(file)
+              && removeGroupAndOtherPermissionsIfAny(file);
     } catch (IOException e) {
       log.debug("Cannot remove other users' permissions from {}.", file, e);
     }
@@ -148,7 +151,7 @@ public final class OwnFiles {
   }
 
   /** Removes group and other permissions, and returns whether the file had any. */
-  private static boolean restrictToOwner(Path file) throws IOException {
+  private static boolean removeGroupAndOtherPermissionsIfAny(Path file) throws IOException {
     int mode = permissionBits(file);
     if ((mode & GROUP_AND_OTHER_BITS) == 0) {
       return false;

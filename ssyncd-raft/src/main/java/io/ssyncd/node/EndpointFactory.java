@@ -39,7 +39,7 @@ public interface EndpointFactory {
    * startup, possibly without root. It must change nothing and return quickly. The warnings are
    * printed or logged, and do not appear in the status.
    */
-  default List<Warning> checkHost() {
+  default List<Warning> findMissingHostPrerequisites() {
     return List.of();
   }
 

@@ -69,7 +69,7 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
    * Returns the readiness for one resource, such as a farm. A resource that the member does not
    * list counts as ready.
    */
-  public Readiness get(String resource) {
+  public Readiness readinessFor(String resource) {
     return subjects.getOrDefault(resource, Readiness.READY);
   }
 
@@ -77,18 +77,20 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
    * Returns the resources that are not ready for a failover because of a fault. A resource is
    * omitted if the operator deliberately configured it in a way that leaves it unready.
    */
-  public SortedMap<String, Readiness> problems() {
+  public SortedMap<String, Readiness> resourcesUnreadyDueToFault() {
     SortedMap<String, Readiness> problems = new TreeMap<>(subjects);
     problems.values().removeIf(readiness -> !readiness.isProblem());
     return problems;
   }
 
   /**
-   * Returns the worst readiness state among {@link #problems}. A limitation that the operator
-   * configured deliberately does not make the member unready.
+   * Returns the worst readiness state among {@link #resourcesUnreadyDueToFault}. A limitation that
+   * the operator configured deliberately does not make the member unready.
    */
   public Readiness.State worstProblemState() {
-    return problems().values().stream().reduce(Readiness.READY, Readiness::worseOf).state();
+    return resourcesUnreadyDueToFault().values().stream()
+        .reduce(Readiness.READY, Readiness::worseOf)
+        .state();
   }
 
   /** Returns whether an operator has put the member into maintenance mode. */
@@ -115,7 +117,7 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
    * the reason. An example is {@code nft: the map is missing}.
    */
   public String describe() {
-    return problems().entrySet().stream()
+    return resourcesUnreadyDueToFault().entrySet().stream()
         .map(problem -> problem.getKey() + ": " + problem.getValue().describe())
         .collect(Collectors.joining("; "));
   }

@@ -35,7 +35,7 @@ public record Readiness(
     NOT_READY;
 
     /** Returns the name in JSON and metrics, such as {@code catching-up}. */
-    public String externalName() {
+    public String jsonName() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
   }
@@ -65,7 +65,7 @@ public record Readiness(
     OUTAGE;
 
     /** Returns the name in JSON, such as {@code state-lost}. */
-    public String externalName() {
+    public String jsonName() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
   }

@@ -7,10 +7,11 @@ import java.util.List;
 /**
  * Reads record changes from a local Pound proxy or the kernel's tables. A source is started only on
  * the leader, after the replicated state was written locally. At all other times the source is
- * stopped or, if it {@linkplain #canReportChangesOnFollower supports that}, in standby mode.
+ * stopped or, if it {@linkplain #canReportLocalChangesAsFollower supports that}, in standby mode.
  *
- * <p>One thread calls {@link #start}, {@link #startReportingChangesOnFollower}, {@link #stop} and
- * {@link #resync}. These methods must return quickly and never wait for the proxy or the kernel.
+ * <p>One thread calls {@link #start}, {@link #startReportingLocalChangesAsFollower}, {@link #stop}
+ * and {@link #resync}. These methods must return quickly and never wait for the proxy or the
+ * kernel.
  */
 public interface SessionSource {
   /** Returns the farm, or group of tables or maps, that this source reads. */
@@ -31,11 +32,11 @@ public interface SessionSource {
   void stop();
 
   /**
-   * Returns whether the source implements {@link #startReportingChangesOnFollower}, and so can
+   * Returns whether the source implements {@link #startReportingLocalChangesAsFollower}, and so can
    * report local changes while this member is a follower. Otherwise the source runs only on the
    * leader. Called once, after the endpoint is opened.
    */
-  default boolean canReportChangesOnFollower() {
+  default boolean canReportLocalChangesAsFollower() {
     return false;
   }
 
@@ -54,7 +55,7 @@ public interface SessionSource {
    *     this is {@linkplain HostClock#clusterTimeMillis cluster time}, the median of the members'
    *     clocks. For other record kinds, it is this host's wall-clock time.
    */
-  default void startReportingChangesOnFollower(StandbyIntake intake, long sinceMs) {}
+  default void startReportingLocalChangesAsFollower(StandbyIntake intake, long sinceMs) {}
 
   /**
    * Resolves a conflict on a follower: the local record of a session is newer than the replicated

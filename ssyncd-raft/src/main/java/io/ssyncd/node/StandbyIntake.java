@@ -33,5 +33,5 @@ public interface StandbyIntake {
    * identifier (label) that does not depend on its position in the configuration file. See {@link
    * Intake#readsLabels}.
    */
-  boolean allMembersSupportServiceLabels();
+  boolean allMembersSupportPoundServiceLabels();
 }

@@ -75,12 +75,12 @@ public final class Strangers {
     }
     List<Way> ways = new ArrayList<>();
     for (Path at : all) {
-      findPermissionProblem(at, at.equals(file)).ifPresent(ways::add);
+      findWriteAccessByUntrustedUsers(at, at.equals(file)).ifPresent(ways::add);
     }
     return ways;
   }
 
-  private Optional<Way> findPermissionProblem(Path path, boolean isLastPathElement)
+  private Optional<Way> findWriteAccessByUntrustedUsers(Path path, boolean isLastPathElement)
       throws IOException {
     int mode = (int) unixAttribute(path, "mode");
     boolean sticky = (mode & STICKY) != 0;
@@ -90,7 +90,9 @@ public final class Strangers {
     String text = null;
     if (everybody) {
       String fixCommand =
-          sticky ? "use a directory that only root can write to" : buildFixCommand("o-w", path);
+          sticky
+              ? "use a directory that only root can write to"
+              : buildCommandToRevokeWriteAccess("o-w", path);
       text = "every user can write to " + path + "; to fix this: " + fixCommand;
     } else if (!trustedUids.contains(unixAttribute(path, "uid"))) {
       String fixCommand = (mode & FILE_TYPE_MASK) == SYMLINK_TYPE ? "rm " : "chown root ";
@@ -110,7 +112,7 @@ public final class Strangers {
               + " can write to "
               + path
               + "; to fix this: "
-              + buildFixCommand("g-w", path);
+              + buildCommandToRevokeWriteAccess("g-w", path);
     }
     return Optional.ofNullable(text).map(message -> new Way(path, everybody, message));
   }
@@ -120,7 +122,7 @@ public final class Strangers {
    * daemon would lose its own write access that way, the command first makes the daemon's user the
    * owner.
    */
-  private String buildFixCommand(String chmodMode, Path path) throws IOException {
+  private String buildCommandToRevokeWriteAccess(String chmodMode, Path path) throws IOException {
     boolean needs = Files.isDirectory(path) && Files.isWritable(path);
     needs &= daemonUid != 0 && !unixAttribute(path, "uid").equals(daemonUid);
     String owner = needs ? "chown " + System.getProperty("user.name") + " " + path + "; " : "";
@@ -135,14 +137,14 @@ public final class Strangers {
     // Collects the names of trusted users. The empty string is included, because splitting the
     // member list of a group without members yields one empty name.
     Set<String> names = new HashSet<>(Set.of(""));
-    for (String[] user : readAccountFile("/etc/passwd")) {
+    for (String[] user : readPasswdOrGroupFile("/etc/passwd")) {
       if (trustedUids.contains(Integer.valueOf(user[2]))) {
         names.add(user[0]);
       } else if (user[3].equals(gid)) {
         return true;
       }
     }
-    for (String[] group : readAccountFile("/etc/group")) {
+    for (String[] group : readPasswdOrGroupFile("/etc/group")) {
       if (group[2].equals(gid)) {
         return !names.containsAll(Arrays.asList(group[3].split(",", -1)));
       }
@@ -154,7 +156,7 @@ public final class Strangers {
    * Parses /etc/passwd or /etc/group into rows, keeping those with a numeric ID in the third
    * column.
    */
-  private static List<String[]> readAccountFile(String file) throws IOException {
+  private static List<String[]> readPasswdOrGroupFile(String file) throws IOException {
     if (!Files.exists(Path.of(file))) {
       return List.of();
     }

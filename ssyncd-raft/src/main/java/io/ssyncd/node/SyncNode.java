@@ -98,7 +98,7 @@ public final class SyncNode implements AutoCloseable {
     this.endpoints = List.copyOf(endpoints);
     this.configured = config.feeds();
     this.services = new ClusterServiceRegistry(services);
-    this.table = new SessionTable(this.services.all());
+    this.table = new SessionTable(this.services.servicesByCode());
     this.tuning = tuning;
     this.host = host;
     this.lifecycle = new NodeLifecycle(config);
@@ -508,7 +508,7 @@ public final class SyncNode implements AutoCloseable {
    * That requires one successful read barrier after startup, which separates new commands from
    * those replayed from the Raft log. For tests.
    */
-  boolean canApplyClearCommandsToKernel() {
+  boolean hasCaughtUpWithLogSinceStartup() {
     return requireStartedComponents().clears.canDistinguishNewFromReplayedClears();
   }
 

@@ -43,11 +43,11 @@ final class AppliedRequests {
    */
   record RequestResult(long index, Outcome outcome) {}
 
-  @Nullable RequestResult find(UUID request) {
+  @Nullable RequestResult findResult(UUID request) {
     return requests.get(request);
   }
 
-  void remember(UUID request, RequestResult result) {
+  void rememberResultForDeduplication(UUID request, RequestResult result) {
     RequestResult before = requests.put(request, result);
     if (before != null) {
       throw new IllegalStateException("request " + request + " was applied twice");

@@ -93,7 +93,7 @@ public final class SavedTableReader {
     }
     int more = from.readU8("flag that says whether another block of records follows");
     if (more == 0) {
-      verifyEnd();
+      verifyChecksumRecordCountsAndDigest();
       return List.of();
     }
     if (more != 1) {
@@ -136,8 +136,8 @@ public final class SavedTableReader {
     return records;
   }
 
-  private void verifyEnd() throws IOException {
-    from.verifyEnd();
+  private void verifyChecksumRecordCountsAndDigest() throws IOException {
+    from.verifyChecksumAndEndOfInput();
     for (Kind kind : Kind.values()) {
       long count = recordsReadByKind.getOrDefault(kind, 0L);
       if (count != header.count(kind)) {

@@ -72,6 +72,6 @@ final class ScopeRecordStore {
 
   /** Returns a point-in-time view of the records, which later changes do not affect. */
   PackedRecordList records() {
-    return new PackedRecordList(scope, hashSum, records.view());
+    return new PackedRecordList(scope, hashSum, records.copyOnWriteView());
   }
 }

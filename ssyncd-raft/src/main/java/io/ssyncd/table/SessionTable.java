@@ -286,7 +286,7 @@ public final class SessionTable implements TableView, StateMachine {
   public OptionalLong appliedAt(UUID request) {
     return withReadLock(
         s -> {
-          AppliedRequests.RequestResult known = s.requests.find(request);
+          AppliedRequests.RequestResult known = s.requests.findResult(request);
           return known == null ? OptionalLong.empty() : OptionalLong.of(known.index());
         });
   }
@@ -326,7 +326,7 @@ public final class SessionTable implements TableView, StateMachine {
     // IDs, count the records per prefix without decoding them.
     return RecordCodec.countedAt(scope.kind()) > 0
             && records(scope) instanceof PackedRecordList records
-        ? records.countByKeyPrefix()
+        ? records.countRecordsSharingEachKeyPrefix()
         : TableView.super.groups(scope);
   }
 
@@ -372,7 +372,7 @@ public final class SessionTable implements TableView, StateMachine {
 
   @Override
   public String digest() {
-    return TableDigest.toHex(withReadLock(TableState::digest));
+    return TableDigest.toHex(withReadLock(TableState::digestOfEntireState));
   }
 
   @Override

@@ -92,7 +92,7 @@ final class SnapshotInput {
   }
 
   /** Verifies the final checksum and that no data follows it. */
-  void verifyEnd() throws IOException {
+  void verifyChecksumAndEndOfInput() throws IOException {
     verifyChecksum();
     if (from.read() >= 0) {
       throw corruptionError("unexpected data follows the end of the snapshot");

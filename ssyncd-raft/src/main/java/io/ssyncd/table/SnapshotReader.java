@@ -86,7 +86,7 @@ final class SnapshotReader {
       readClusterServiceSnapshots();
     }
     verifyDigest();
-    from.verifyEnd();
+    from.verifyChecksumAndEndOfInput();
     return state;
   }
 
@@ -157,10 +157,11 @@ final class SnapshotReader {
       UUID request = from.readUuid("request");
       long index = from.readLong("index of a request");
       Outcome outcome = Outcome.ofCode(from.readU8("outcome of a request"));
-      if (state.requests.find(request) != null) {
+      if (state.requests.findResult(request) != null) {
         throw from.corruptionError("request " + request + " appears twice");
       }
-      state.requests.remember(request, new AppliedRequests.RequestResult(index, outcome));
+      state.requests.rememberResultForDeduplication(
+          request, new AppliedRequests.RequestResult(index, outcome));
     }
   }
 
@@ -186,8 +187,8 @@ final class SnapshotReader {
   private void readUnfinishedBackupRestore() throws IOException {
     if (readFlag("whether a backup is being restored")) {
       UUID request = from.readUuid("restore");
-      StagedBackupRestore restoring =
-          new StagedBackupRestore(request, from.readLong("time of a restore"));
+      RestoreStagingArea restoring =
+          new RestoreStagingArea(request, from.readLong("time of a restore"));
       restoring.parts = from.readCount("parts of a restore");
       readRecordsOfAllScopes(restoring.scopes);
       state.restoring = restoring;
@@ -230,7 +231,7 @@ final class SnapshotReader {
 
   private void verifyDigest() throws IOException {
     long written = from.readLong("digest");
-    long computed = state.digest();
+    long computed = state.digestOfEntireState();
     if (written != computed) {
       throw from.corruptionError(
           "the computed digest is "

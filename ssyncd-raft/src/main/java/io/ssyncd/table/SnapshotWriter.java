@@ -48,7 +48,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     for (int form : state.forms.tailSet(EntryCodec.FIRST_SERVICE)) {
       services.put(form, state.requireStateMachine(form).takeSnapshot());
     }
-    digest = state.digest();
+    digest = state.digestOfEntireState();
   }
 
   /** Writes the snapshot and flushes the stream, but does not close it. */
@@ -136,7 +136,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
   }
 
-  private void writeUnfinishedBackupRestore(@Nullable StagedBackupRestore restoring)
+  private void writeUnfinishedBackupRestore(@Nullable RestoreStagingArea restoring)
       throws IOException {
     to.writeByte(restoring == null ? 0 : 1);
     if (restoring != null) {

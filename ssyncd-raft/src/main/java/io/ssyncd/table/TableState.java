@@ -50,7 +50,7 @@ final class TableState {
    * The records received so far while a backup is being restored, or null if no restore is in
    * progress.
    */
-  @Nullable StagedBackupRestore restoring;
+  @Nullable RestoreStagingArea restoring;
 
   /**
    * The numeric codes of the optional features, such as additional record kinds, that log entries
@@ -74,7 +74,7 @@ final class TableState {
       return apply(batch);
     } else if (entry instanceof Entry.Open open) {
       return applyUnlessDuplicateRequest(
-          index, open.request(), () -> startLeadershipPeriod(index, open.ingester()));
+          index, open.request(), () -> startNewLeaderEpoch(index, open.ingester()));
     } else if (entry instanceof Entry.Command command) {
       return applyUnlessDuplicateRequest(
           index, command.request(), () -> applyStartStopOrClearOperation(command.operation()));
@@ -121,9 +121,9 @@ final class TableState {
 
   private Outcome apply(long index, Entry.Restore restore) {
     UUID request = restore.request();
-    StagedBackupRestore staged = restoring;
+    RestoreStagingArea staged = restoring;
     boolean known = staged != null && staged.requestId().equals(request);
-    if (requests.find(request) != null) {
+    if (requests.findResult(request) != null) {
       return Outcome.DUPLICATE;
     }
     Entry.RestoreStep step = restore.step();
@@ -131,7 +131,7 @@ final class TableState {
       if (known) {
         return Outcome.DUPLICATE;
       }
-      restoring = new StagedBackupRestore(request, begin.savedAtMs());
+      restoring = new RestoreStagingArea(request, begin.savedAtMs());
       return Outcome.APPLIED;
     }
     if (!known || staged == null) {
@@ -144,7 +144,7 @@ final class TableState {
       if (!staged.matchesExpectedCountsAndDigest(end)) {
         return Outcome.GAP;
       }
-      scopes = staged.mergeWithLiveRecords(scopes);
+      scopes = staged.mergeWithRecordsUsedSinceBackup(scopes);
       // Start a new epoch, so that changes that the leader proposed before the backup was restored
       // cannot overwrite the restored records. Each batch of changes carries an epoch number, and
       // is rejected unless that epoch is the current one.
@@ -153,20 +153,22 @@ final class TableState {
       ingester = null;
     }
     restoring = null;
-    requests.remember(request, new AppliedRequests.RequestResult(index, Outcome.APPLIED));
+    requests.rememberResultForDeduplication(
+        request, new AppliedRequests.RequestResult(index, Outcome.APPLIED));
     return Outcome.APPLIED;
   }
 
   private Outcome applyUnlessDuplicateRequest(long index, UUID request, Runnable effect) {
-    if (requests.find(request) != null) {
+    if (requests.findResult(request) != null) {
       return Outcome.DUPLICATE;
     }
     effect.run();
-    requests.remember(request, new AppliedRequests.RequestResult(index, Outcome.APPLIED));
+    requests.rememberResultForDeduplication(
+        request, new AppliedRequests.RequestResult(index, Outcome.APPLIED));
     return Outcome.APPLIED;
   }
 
-  private void startLeadershipPeriod(long index, String leaderName) {
+  private void startNewLeaderEpoch(long index, String leaderName) {
     epoch = index;
     sequence = 0;
     ingester = leaderName;
@@ -193,7 +195,8 @@ final class TableState {
     if (digestCheckpoints.size() == MAX_DIGEST_CHECKPOINTS) {
       digestCheckpoints.removeFirst();
     }
-    digestCheckpoints.addLast(new TableMark(request, index, TableDigest.toHex(digest())));
+    digestCheckpoints.addLast(
+        new TableMark(request, index, TableDigest.toHex(digestOfEntireState())));
     lastCheckpointSummary = new MarkedScopes(index, scopes.recordCountsAndDigestsByScope());
   }
 
@@ -203,8 +206,8 @@ final class TableState {
    * does not cover the stored checksums of earlier comparisons between members. Otherwise an old
    * mismatch would persist after the state was repaired.
    */
-  long digest() {
-    StagedBackupRestore staged = restoring;
+  long digestOfEntireState() {
+    RestoreStagingArea staged = restoring;
     long sum = scopes.sumOfRecordHashes() + requests.sumOfRequestHashes() + metadataDigest();
     for (int form : forms) {
       StateMachine service = services.get(form);

@@ -101,7 +101,8 @@ class ClusterReadinessTest {
             () ->
                 ALL.forEach(
                     name ->
-                        assertThat(readinessSeenBy(name, member).get(subject)).matches(expected)));
+                        assertThat(readinessSeenBy(name, member).readinessFor(subject))
+                            .matches(expected)));
   }
 
   private List<Warning> notReadyWarnings(String observer) {
@@ -147,7 +148,9 @@ class ClusterReadinessTest {
         "b",
         "recent",
         Readiness.unavailable("a rule exists on a but is missing on this member")::equals);
-    assertThat(readinessSeenBy("a", "c").problems()).as("c does not have the farm").isEmpty();
+    assertThat(readinessSeenBy("a", "c").resourcesUnreadyDueToFault())
+        .as("c does not have the farm")
+        .isEmpty();
 
     cluster.endpoint("a", Feed.RECENT).optionalParts = Map.of("a rule", false);
     cluster.endpoint("c", Feed.RECENT).optionalParts = Map.of("a rule", true);
@@ -181,7 +184,8 @@ class ClusterReadinessTest {
         "b",
         FARM,
         reported -> reported.impact() == Impact.DELAY && reported.backlog() >= LARGE_SESSION_COUNT);
-    assertThat(readinessSeenBy("a", "b").get(FARM).estimate()).isGreaterThan(Readiness.MAX_DELAY);
+    assertThat(readinessSeenBy("a", "b").readinessFor(FARM).estimate())
+        .isGreaterThan(Readiness.MAX_DELAY);
     assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.WAIT);
 
     stalled.countDown();
@@ -205,7 +209,7 @@ class ClusterReadinessTest {
     proxy.readiness = Readiness.READY;
     await()
         .atMost(AWAIT_TIMEOUT)
-        .until(() -> readinessSeenBy("b", "b").get(FARM).impact() != Impact.OUTAGE);
+        .until(() -> readinessSeenBy("b", "b").readinessFor(FARM).impact() != Impact.OUTAGE);
     assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict())
         .isNotEqualTo(Verdict.REFUSE);
     awaitHealthy();

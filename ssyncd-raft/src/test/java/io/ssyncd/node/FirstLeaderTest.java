@@ -185,7 +185,7 @@ class FirstLeaderTest {
     cluster.log.refuseTransfers(true);
     cluster.startAll();
     cluster.log.elect("b");
-    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::canApplyClearCommandsToKernel);
+    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
 
     cluster.log.isolate("a");
     await()
@@ -264,7 +264,7 @@ class FirstLeaderTest {
     cluster.stop("a");
     cluster.start("a");
     cluster.awaitSessionCount("a", 1);
-    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::canApplyClearCommandsToKernel);
+    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
     awaitTrack("a", "-254");
     assertThat(cluster.readTrackValue("b")).isEqualTo("100");
   }

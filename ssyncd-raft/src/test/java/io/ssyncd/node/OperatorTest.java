@@ -410,7 +410,7 @@ class OperatorTest {
   void rejectsStopAndClearOfUnknownFarm() throws Exception {
     startLeaderWithTwoSessions();
     Feed typo = Feed.farm("f11");
-    await().atMost(AWAIT_TIMEOUT).until(cluster.node("b")::canApplyClearCommandsToKernel);
+    await().atMost(AWAIT_TIMEOUT).until(cluster.node("b")::hasCaughtUpWithLogSinceStartup);
 
     assertThatExceptionOfType(ExecutionException.class)
         .isThrownBy(() -> cluster.node("b").execute(new Operation.StopFeed(typo)).get())
@@ -432,7 +432,7 @@ class OperatorTest {
         .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
-                cluster.nodes.values().stream().allMatch(SyncNode::canApplyClearCommandsToKernel));
+                cluster.nodes.values().stream().allMatch(SyncNode::hasCaughtUpWithLogSinceStartup));
     return cluster.node(node).clear(Kind.HTTP, Scope.farm("f1")).get(20, TimeUnit.SECONDS);
   }
 }

@@ -206,7 +206,7 @@ class QuorumLossRecoveryTest {
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
-    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::canApplyClearCommandsToKernel);
+    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
     cluster.log.isolate("b");
     cluster.log.isolate("c");
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.CapturedLog;
-import io.ssyncd.node.feed.SinkHealth;
+import io.ssyncd.node.feed.SinkWriteHealthTracker;
 import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.session.Kind;
 import java.util.Set;
@@ -28,7 +28,7 @@ class RefusedRecordsLogTest extends PromotionFixture {
   @Test
   void logsRejectedSessionsAgainOnlyAfterSuccessfulWriteOrForNewReason() throws Exception {
     startWithSessionsOnLeaderA(3);
-    try (CapturedLog log = CapturedLog.startCapturing(SinkHealth.class)) {
+    try (CapturedLog log = CapturedLog.startCapturing(SinkWriteHealthTracker.class)) {
       writeOnB(2, Reason.UNKNOWN_BACKEND);
       writeOnB(3, Reason.UNKNOWN_BACKEND);
       assertThat(log.messagesAt(WARN))

@@ -177,7 +177,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   }
 
   @Override
-  public Map<String, Boolean> optionalHostFeatures() {
+  public Map<String, Boolean> presenceOfOptionalHostFeatures() {
     return optionalParts;
   }
 
@@ -240,12 +240,12 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   }
 
   @Override
-  public boolean canReportChangesOnFollower() {
+  public boolean canReportLocalChangesAsFollower() {
     return supportsStandby;
   }
 
   @Override
-  public void startReportingChangesOnFollower(StandbyIntake to, long sinceMs) {
+  public void startReportingLocalChangesAsFollower(StandbyIntake to, long sinceMs) {
     events.add("standby");
     standby = to;
     intake = null;

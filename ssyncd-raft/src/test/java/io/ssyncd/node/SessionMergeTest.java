@@ -210,13 +210,14 @@ class SessionMergeTest {
 
   private boolean isMerging(String observer) {
     return cluster.node(observer).status().members().stream()
-        .anyMatch(member -> member.readiness().get(MemberReadiness.CLUSTER).backlog() == 1);
+        .anyMatch(
+            member -> member.readiness().readinessFor(MemberReadiness.CLUSTER).backlog() == 1);
   }
 
   @Test
   void forwardedSessionsDoNotUndoClearOrPurgeMadeDuringPartition() throws Exception {
     startLedByA();
-    until(cluster.node("a")::canApplyClearCommandsToKernel);
+    until(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
     cluster.farmEndpoint("a").putRecord(session("purged", 1_000));
     cluster.awaitSessionCountOnAll(1);
     cluster.log.isolate("b");

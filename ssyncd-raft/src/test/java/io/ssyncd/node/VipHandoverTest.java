@@ -64,7 +64,7 @@ class VipHandoverTest {
         .findFirst()
         .orElseThrow()
         .readiness()
-        .get(subject);
+        .readinessFor(subject);
   }
 
   @Test

@@ -24,7 +24,8 @@ public final class BalancerNetwork implements AutoCloseable {
   }
 
   /** Creates a network with the given number of balancers, at 10.213.0.1 and upwards. */
-  public static BalancerNetwork of(int balancerCount) throws IOException, InterruptedException {
+  public static BalancerNetwork createWithBalancers(int balancerCount)
+      throws IOException, InterruptedException {
     BalancerNetwork network = new BalancerNetwork(NetworkNamespace.create());
     try {
       network.bridge.run("ip", "link", "add", "br0", "type", "bridge");
@@ -106,12 +107,12 @@ public final class BalancerNetwork implements AutoCloseable {
   }
 
   /** Disconnects the member from the network by setting its bridge port down. */
-  public void isolate(DaemonMember member) throws IOException, InterruptedException {
+  public void disconnectFromNetwork(DaemonMember member) throws IOException, InterruptedException {
     setLinkUp(namespaceOf(member), false);
   }
 
   /** Reconnects an isolated member by setting its bridge port up. */
-  public void reconnect(DaemonMember member) throws IOException, InterruptedException {
+  public void reconnectToNetwork(DaemonMember member) throws IOException, InterruptedException {
     setLinkUp(namespaceOf(member), true);
   }
 

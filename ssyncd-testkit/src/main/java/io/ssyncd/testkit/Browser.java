@@ -98,7 +98,7 @@ public final class Browser implements AutoCloseable {
   private static Optional<Path> findExecutable() {
     return Optional.ofNullable(System.getenv(BROWSER_PATH_VARIABLE))
         .map(Path::of)
-        .or(() -> ExternalCommand.find("chromium"));
+        .or(() -> ExternalCommand.findExecutable("chromium"));
   }
 
   /** Sets the viewport size in pixels and the preferred colour scheme. */
@@ -120,13 +120,13 @@ public final class Browser implements AutoCloseable {
   }
 
   /** Navigates to the page and waits until the JavaScript condition is true. */
-  public void open(URI page, String readyConditionScript) {
+  public void openPageAndAwaitCondition(URI page, String readyConditionScript) {
     JsonNode unused = callDevToolsMethod("Page.navigate", jsonObject("url", page.toString()));
-    await(readyConditionScript);
+    awaitJavaScriptCondition(readyConditionScript);
   }
 
   /** Waits until the JavaScript condition is true on the current page. */
-  public void await(String conditionScript) {
+  public void awaitJavaScriptCondition(String conditionScript) {
     Awaitility.await(conditionScript)
         .pollInSameThread()
         .atMost(TIMEOUT)

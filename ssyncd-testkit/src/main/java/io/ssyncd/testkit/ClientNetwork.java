@@ -33,7 +33,8 @@ public final class ClientNetwork implements AutoCloseable {
   }
 
   /** Creates a network with one balancer and the given number of clients. */
-  public static ClientNetwork of(int clientCount) throws IOException, InterruptedException {
+  public static ClientNetwork createWithClients(int clientCount)
+      throws IOException, InterruptedException {
     NetworkNamespace balancer = NetworkNamespace.create();
     NetworkNamespace clients = NetworkNamespace.create();
     balancer.run(

@@ -48,7 +48,7 @@ public final class ClusterSpec {
   }
 
   /** Sets the names of the members. */
-  public ClusterSpec members(String... members) {
+  public ClusterSpec setMemberNames(String... members) {
     names = List.of(members);
     return this;
   }

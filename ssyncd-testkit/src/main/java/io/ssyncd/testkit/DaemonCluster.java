@@ -106,7 +106,9 @@ public final class DaemonCluster implements AutoCloseable {
    */
   public static String describeAllClustersInJvm() {
     ALL_CLUSTERS.removeIf(cluster -> !cluster.allMemberDirectoriesExist());
-    return ALL_CLUSTERS.stream().map(DaemonCluster::describe).collect(Collectors.joining());
+    return ALL_CLUSTERS.stream()
+        .map(DaemonCluster::describeMemberStatusesAndLogTails)
+        .collect(Collectors.joining());
   }
 
   private boolean allMemberDirectoriesExist() {
@@ -164,7 +166,7 @@ public final class DaemonCluster implements AutoCloseable {
    * must have been built with {@link ClusterSpec#enableMovableClocks}.
    */
   public void shiftClock(DaemonMember member, Duration by) {
-    member.clock().shift(by);
+    member.clock().shiftTime(by);
   }
 
   /**
@@ -234,7 +236,7 @@ public final class DaemonCluster implements AutoCloseable {
   }
 
   /** Waits until all running members have the same applied index, record counts and digest. */
-  public JsonNode awaitConvergence() {
+  public JsonNode awaitSameReplicatedStateOnRunningMembers() {
     return await(
         "equal counts and digests at one index", () -> firstStatusIfMembersConverged(statuses()));
   }
@@ -309,13 +311,16 @@ public final class DaemonCluster implements AutoCloseable {
           .until(timed, Optional::isPresent)
           .orElseThrow();
     } catch (ConditionTimeoutException e) {
-      throw new AssertionError("not within " + TIMEOUT + ": " + description + describe(), e);
+      throw new AssertionError(
+          "not within " + TIMEOUT + ": " + description + describeMemberStatusesAndLogTails(), e);
     }
   }
 
   /** Returns every member's status and the end of its log, for failure messages. */
-  public String describe() {
-    return members.stream().map(DaemonMember::describe).collect(Collectors.joining());
+  public String describeMemberStatusesAndLogTails() {
+    return members.stream()
+        .map(DaemonMember::describeStatusAndLogTail)
+        .collect(Collectors.joining());
   }
 
   /** Kills all daemons and Pounds that are still running. */

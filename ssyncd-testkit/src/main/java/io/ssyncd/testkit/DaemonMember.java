@@ -61,8 +61,8 @@ public final class DaemonMember implements AutoCloseable {
   }
 
   /** Returns the path of the member's ssyncd.conf. */
-  public Path config() {
-    return files.config();
+  public Path configFile() {
+    return files.configFile();
   }
 
   /** Returns the directory that holds the member's Raft log. */
@@ -127,13 +127,17 @@ public final class DaemonMember implements AutoCloseable {
     }
     daemon =
         DaemonProcess.start(
-            installedDistribution(), host.commandPrefix(), config(), environment, files.logFile());
+            installedDistribution(),
+            host.commandPrefix(),
+            configFile(),
+            environment,
+            files.logFile());
     suspended = false;
     return this;
   }
 
   /** Returns the most recently started daemon process, which may have exited. */
-  public DaemonProcess daemon() {
+  public DaemonProcess daemonProcess() {
     if (daemon == null) {
       throw new IllegalStateException(name + " was never started");
     }
@@ -147,24 +151,24 @@ public final class DaemonMember implements AutoCloseable {
 
   /** Kills the daemon with SIGKILL. */
   public void kill() {
-    daemon().kill();
+    daemonProcess().kill();
   }
 
   /** Kills the daemon and its Pounds with SIGKILL, to simulate a power failure. */
   public void simulatePowerLoss() {
-    daemon().kill();
+    daemonProcess().kill();
     pounds.values().stream().filter(MemberPound::isAlive).forEach(MemberPound::kill);
   }
 
   /** Suspends the daemon with SIGSTOP until {@link #resume}, to simulate a hung host. */
   public void suspend() {
-    daemon().suspend();
+    daemonProcess().suspend();
     suspended = true;
   }
 
   /** Resumes the daemon with SIGCONT. */
   public void resume() {
-    daemon().resume();
+    daemonProcess().resume();
     suspended = false;
   }
 
@@ -175,7 +179,7 @@ public final class DaemonMember implements AutoCloseable {
 
   /** Stops the daemon with SIGTERM and returns its exit code. */
   public int stop() {
-    return daemon().terminate();
+    return daemonProcess().terminateAndAwaitExitCode();
   }
 
   /** Runs {@code ssyncdctl} with the given arguments on the member's host. */
@@ -211,7 +215,7 @@ public final class DaemonMember implements AutoCloseable {
   }
 
   /** Returns the member's Raft address as {@code host:port}. */
-  public String address() {
+  public String raftHostAndPort() {
     return host.address() + ":" + Host.PORT;
   }
 
@@ -242,11 +246,11 @@ public final class DaemonMember implements AutoCloseable {
   /** Replaces text in the member's configuration file. The daemon is not reloaded or restarted. */
   public void replaceInConfigFile(String oldText, String newText) {
     try {
-      String text = Files.readString(config());
+      String text = Files.readString(configFile());
       if (!text.contains(oldText)) {
-        throw new IllegalArgumentException(config() + " does not say " + oldText);
+        throw new IllegalArgumentException(configFile() + " does not say " + oldText);
       }
-      Files.writeString(config(), text.replace(oldText, newText));
+      Files.writeString(configFile(), text.replace(oldText, newText));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -254,11 +258,11 @@ public final class DaemonMember implements AutoCloseable {
 
   /** Returns the log output of the member's daemon across all restarts. */
   public String readDaemonLog() {
-    return daemon().readLog();
+    return daemonProcess().readLog();
   }
 
   /** Returns the member's status and the end of its log, for failure messages. */
-  public String describe() {
+  public String describeStatusAndLogTail() {
     String state =
         isAlive()
             ? status().map(JsonNode::toString).orElse("runs, but does not answer")

@@ -85,7 +85,7 @@ public final class DaemonProcess implements AutoCloseable {
   }
 
   /** Sends SIGTERM, waits for the process to exit, and returns the exit code. */
-  public int terminate() {
+  public int terminateAndAwaitExitCode() {
     process.destroy();
     return awaitExit();
   }

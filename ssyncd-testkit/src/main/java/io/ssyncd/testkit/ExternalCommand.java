@@ -41,7 +41,7 @@ public final class ExternalCommand {
   }
 
   /** Searches for an executable on the PATH and in /usr/sbin and /sbin. */
-  public static Optional<Path> find(String program) {
+  public static Optional<Path> findExecutable(String program) {
     String path = System.getenv().getOrDefault("PATH", "") + ":/usr/sbin:/sbin";
     return Arrays.stream(path.split(":"))
         .map(directory -> Path.of(directory, program))

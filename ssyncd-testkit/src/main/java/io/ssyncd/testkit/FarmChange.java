@@ -80,14 +80,14 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
    * it.
    *
    * @param path the service's URL path
-   * @param backend the backend's {@linkplain #backendName address and port}
+   * @param backend the backend's {@linkplain #backendAddressAndPort address and port}
    */
   public boolean backendExistsAfterChange(String path, String backend) {
     return after.listeners().stream()
         .flatMap(listener -> listener.services().stream())
         .filter(now -> now.path().equals(path))
         .flatMap(now -> now.backends().stream())
-        .anyMatch(now -> backendName(now).equals(backend));
+        .anyMatch(now -> backendAddressAndPort(now).equals(backend));
   }
 
   /** Returns the backends of all of the farm's services, including global services. */
@@ -103,7 +103,7 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
    * Returns a backend's {@code address:port}, which its test server also sends as the response
    * body.
    */
-  public static String backendName(Backend backend) {
+  public static String backendAddressAndPort(Backend backend) {
     return backend.address() + ":" + backend.port();
   }
 
@@ -146,8 +146,15 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
           all -> changeBackendsOfEachService(all, TestCaseBuilder::reversedCopy),
           PoundsToRestart.STANDBYS);
       addTestCase(
-          "leader-restarted", services, this::prependServiceAndBackend, PoundsToRestart.LEADER);
-      addTestCase("all-restarted", services, this::prependServiceAndBackend, PoundsToRestart.ALL);
+          "leader-restarted",
+          services,
+          this::prependApiServiceAndOneBackendPerService,
+          PoundsToRestart.LEADER);
+      addTestCase(
+          "all-restarted",
+          services,
+          this::prependApiServiceAndOneBackendPerService,
+          PoundsToRestart.ALL);
       List<Service> global =
           List.of(
               createService(
@@ -237,7 +244,7 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
       return more;
     }
 
-    private List<Service> prependServiceAndBackend(List<Service> services) {
+    private List<Service> prependApiServiceAndOneBackendPerService(List<Service> services) {
       return prependApiService(changeBackendsOfEachService(services, this::prependBackend));
     }
 

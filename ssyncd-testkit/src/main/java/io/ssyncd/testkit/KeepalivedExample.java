@@ -66,7 +66,7 @@ public final class KeepalivedExample {
       spec.addMemberConfigLine(
           name, "promotion.notify-fifo = \"" + notifyFifoPath(directory) + "\"");
       spec.setMemberEnvironmentVariable(
-          name, "JAVA_HOME", createJavaHomeLink(Path.of(directory + "-java")).toString());
+          name, "JAVA_HOME", createSymlinkToJavaHome(Path.of(directory + "-java")).toString());
     }
   }
 
@@ -75,7 +75,7 @@ public final class KeepalivedExample {
    * executable path. keepalived uses that path to tell the daemons on the test machine apart,
    * because they all have the same process name.
    */
-  private static Path createJavaHomeLink(Path link) throws IOException {
+  private static Path createSymlinkToJavaHome(Path link) throws IOException {
     return Files.createSymbolicLink(link, Path.of(System.getProperty("java.home")));
   }
 
@@ -85,7 +85,7 @@ public final class KeepalivedExample {
    * apart from other Java processes.
    */
   public static Path createUniqueJavaPathForPoundSimulator(DaemonMember member) throws IOException {
-    return createJavaHomeLink(Path.of(member.directory() + "-pound")).resolve("bin/java");
+    return createSymlinkToJavaHome(Path.of(member.directory() + "-pound")).resolve("bin/java");
   }
 
   /**
@@ -136,7 +136,7 @@ public final class KeepalivedExample {
    * a member that is not ready only gets a lower VRRP priority. This matches the ssyncd setting
    * {@code promotion.gate = priority}.
    */
-  public static String lowerVrrpPriorityWhenNotReady(String keepalivedConfig) {
+  public static String withLowerVrrpPriorityWhenNotReady(String keepalivedConfig) {
     return replaceOrThrowIfAbsent(
         replaceOrThrowIfAbsent(keepalivedConfig, " init_file -254\n", " init_file 0\n"),
         " weight 0\n",

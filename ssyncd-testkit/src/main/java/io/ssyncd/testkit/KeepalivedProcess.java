@@ -40,7 +40,7 @@ public final class KeepalivedProcess implements AutoCloseable {
   }
 
   private static Optional<Path> findExecutable() {
-    return ExternalCommand.find("keepalived");
+    return ExternalCommand.findExecutable("keepalived");
   }
 
   /** Returns whether keepalived is installed, and logs a warning if it is not. */
@@ -68,12 +68,12 @@ public final class KeepalivedProcess implements AutoCloseable {
   }
 
   /** Writes the configuration that keepalived reads on the next start or {@link #reload}. */
-  public KeepalivedProcess configure(String configText) {
+  public KeepalivedProcess writeConfigFile(String configText) {
     try {
       Files.createDirectories(directory);
       // Add net_namespace so that keepalived switches to the balancer's network namespace. The
       // example configuration lacks this setting because it assumes a dedicated host.
-      Files.writeString(config(), "net_namespace " + namespace.name() + "\n" + configText);
+      Files.writeString(configFile(), "net_namespace " + namespace.name() + "\n" + configText);
       return this;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -92,7 +92,7 @@ public final class KeepalivedProcess implements AutoCloseable {
             "--log-console",
             "--log-detail",
             "--vrrp",
-            "--use-file=" + config(),
+            "--use-file=" + configFile(),
             "--pid=" + directory.resolve(PID),
             "--vrrp_pid=" + directory.resolve(VRRP_PID));
     try {
@@ -164,7 +164,7 @@ public final class KeepalivedProcess implements AutoCloseable {
     }
   }
 
-  private Path config() {
+  private Path configFile() {
     return directory.resolve("keepalived.conf");
   }
 

@@ -14,7 +14,7 @@ import java.util.List;
  * @param directory the directory that contains all of the files
  */
 record MemberFiles(Path directory) {
-  Path config() {
+  Path configFile() {
     return directory.resolve("ssyncd.conf");
   }
 
@@ -48,7 +48,7 @@ record MemberFiles(Path directory) {
     return poundDirectory().resolve(farm + ".cfg");
   }
 
-  private static String tlsConfigSection(ClusterSpec spec, String name) {
+  private static String buildTlsConfigSection(ClusterSpec spec, String name) {
     if (!spec.tls) {
       return "tls { enabled = false }";
     }
@@ -114,14 +114,14 @@ record MemberFiles(Path directory) {
                 controlSocket(),
                 spec.electionTimeout.toMillis(),
                 spec.heartbeat.toMillis(),
-                tlsConfigSection(spec, name),
+                buildTlsConfigSection(spec, name),
                 members,
                 poundDirectory(),
                 poundDirectory().resolve("%s.cfg"),
                 farms,
                 keepalivedTrackFile());
     Files.writeString(
-        config(),
+        configFile(),
         text
             + String.join("\n", spec.lines)
             + "\n"

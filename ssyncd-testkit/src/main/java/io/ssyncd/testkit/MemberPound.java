@@ -67,8 +67,8 @@ public final class MemberPound implements AutoCloseable {
   }
 
   /**
-   * Runs a {@link io.ssyncd.pound.standin.ControlProtocol} command and returns the response text
-   * after {@code ok}.
+   * Runs a {@link io.ssyncd.pound.standin.SimulatorCommandInterpreter} command and returns the
+   * response text after {@code ok}.
    */
   public String runSimulatorCommand(String line) {
     try {

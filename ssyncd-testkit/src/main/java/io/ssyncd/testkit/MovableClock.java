@@ -44,7 +44,7 @@ final class MovableClock {
    */
   static MovableClock create(Path offsetFile) {
     MovableClock made = new MovableClock(offsetFile);
-    made.writeOffset();
+    made.writeClockOffsetFile();
     return made;
   }
 
@@ -61,12 +61,12 @@ final class MovableClock {
   }
 
   /** Shifts the clock forward or backward, relative to its current setting. */
-  void shift(Duration by) {
+  void shiftTime(Duration by) {
     moved = moved.plus(by);
-    writeOffset();
+    writeClockOffsetFile();
   }
 
-  private void writeOffset() {
+  private void writeClockOffsetFile() {
     ByteBuffer nanos = ByteBuffer.allocate(Long.BYTES).order(ByteOrder.nativeOrder());
     nanos.putLong(moved.toNanos()).flip();
     try (FileChannel file =

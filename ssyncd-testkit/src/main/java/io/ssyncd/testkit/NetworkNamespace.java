@@ -73,7 +73,7 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   /** Returns the pid of the process that keeps the namespace open. */
-  public long pid() {
+  public long pidOfProcessHoldingNamespaceOpen() {
     return holder.pid();
   }
 
@@ -96,7 +96,9 @@ public final class NetworkNamespace implements AutoCloseable {
    */
   public List<String> bindMountAndReturnCommandPrefix(Path directory, Path mountPoint)
       throws IOException, InterruptedException {
-    List<String> enter = List.of("nsenter", "-t", Long.toString(pid()), "-n", "-m", "--");
+    List<String> enter =
+        List.of(
+            "nsenter", "-t", Long.toString(pidOfProcessHoldingNamespaceOpen()), "-n", "-m", "--");
     List<String> mount = new ArrayList<>(enter);
     mount.addAll(List.of("mount", "--bind", directory.toString(), mountPoint.toString()));
     runOutsideNamespace(mount);
@@ -105,7 +107,7 @@ public final class NetworkNamespace implements AutoCloseable {
 
   /** Returns the /proc directory with this namespace's xt_recent tables. */
   public Path recentTablesDirectory() {
-    return Path.of("/proc", Long.toString(pid()), "net", "xt_recent");
+    return Path.of("/proc", Long.toString(pidOfProcessHoldingNamespaceOpen()), "net", "xt_recent");
   }
 
   /**
@@ -246,7 +248,7 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   private boolean isIdleProcessRunningInNamespace(Path testJvmNamespace) throws IOException {
-    Path process = Path.of("/proc", Long.toString(pid()));
+    Path process = Path.of("/proc", Long.toString(pidOfProcessHoldingNamespaceOpen()));
     return !Files.readSymbolicLink(process.resolve("ns").resolve("net")).equals(testJvmNamespace)
         && Files.readString(process.resolve("comm")).startsWith("cat");
   }

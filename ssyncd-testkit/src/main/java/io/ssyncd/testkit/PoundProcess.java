@@ -35,10 +35,10 @@ public interface PoundProcess extends AutoCloseable {
   Farm farm();
 
   /** Returns the path of the pound.cfg. */
-  Path config();
+  Path configFile();
 
   /** Returns the path of Pound's session socket. */
-  Path socket();
+  Path sessionSocket();
 
   /** Returns the pid of the process that owns the session socket. */
   long pid();
@@ -54,7 +54,7 @@ public interface PoundProcess extends AutoCloseable {
   /**
    * Rewrites the pound.cfg. The change takes effect on {@link #restartAllProcessesAndRereadConfig}.
    */
-  void configure(Farm newFarm) throws IOException;
+  void writeConfigFile(Farm newFarm) throws IOException;
 
   /** Stops all of Pound's processes and starts Pound with the current pound.cfg. */
   void restartAllProcessesAndRereadConfig() throws IOException;
@@ -95,7 +95,7 @@ public interface PoundProcess extends AutoCloseable {
   void close();
 
   /** Encodes text as a session key in ISO-8859-1. */
-  static byte[] encodeSessionKey(String text) {
+  static byte[] encodeSessionKeyAsLatin1(String text) {
     return text.getBytes(StandardCharsets.ISO_8859_1);
   }
 }

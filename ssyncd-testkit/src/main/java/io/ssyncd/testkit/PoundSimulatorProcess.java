@@ -22,7 +22,7 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Runs the Pound simulator as a child process and controls it with {@link
- * io.ssyncd.pound.standin.ControlProtocol} commands.
+ * io.ssyncd.pound.standin.SimulatorCommandInterpreter} commands.
  */
 public final class PoundSimulatorProcess implements PoundProcess {
   private static final int EXIT_SECONDS = 10;
@@ -48,7 +48,7 @@ public final class PoundSimulatorProcess implements PoundProcess {
     this.config = directory.resolve(farm.name() + ".cfg");
     this.log = directory.resolve(farm.name() + ".log");
     this.arguments = arguments.clone();
-    configure(farm);
+    writeConfigFile(farm);
     this.process = launch();
     this.responses = createStdoutReader(process);
     this.commands = createStdinWriter(process);
@@ -182,7 +182,7 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   /** Freezes the simulator's clock at the given time. */
-  public void freezeClock(long unixSeconds) throws IOException {
+  public void freezeClockAt(long unixSeconds) throws IOException {
     runCommand("clock " + unixSeconds);
   }
 
@@ -197,12 +197,12 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   @Override
-  public Path config() {
+  public Path configFile() {
     return config;
   }
 
   @Override
-  public Path socket() {
+  public Path sessionSocket() {
     return directory.resolve("ssync_" + farm.name() + ".socket");
   }
 
@@ -226,7 +226,7 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   @Override
-  public void configure(Farm changed) throws IOException {
+  public void writeConfigFile(Farm changed) throws IOException {
     Files.writeString(config, PoundCfgWriter.write(changed, "Daemon 0", "LogFacility -"));
     configured = changed;
   }

@@ -80,6 +80,11 @@ final class PoundctlRunner {
     String content =
         farm.listeners().get(listener).services().get(service).backends().get(backend).address();
     return new Session(
-        listener, service, backend, PoundProcess.encodeSessionKey(match.group(1)), content, -1);
+        listener,
+        service,
+        backend,
+        PoundProcess.encodeSessionKeyAsLatin1(match.group(1)),
+        content,
+        -1);
   }
 }

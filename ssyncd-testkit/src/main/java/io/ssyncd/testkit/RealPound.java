@@ -52,10 +52,10 @@ public final class RealPound implements PoundProcess {
 
   private RealPound(Path directory, Farm wanted) throws IOException {
     this.directory = Files.createDirectories(directory).toRealPath();
-    this.farm = assignFreePorts(wanted);
+    this.farm = assignFreePortsAndStartBackends(wanted);
     this.config = this.directory.resolve(farm.name() + ".cfg");
     this.log = this.directory.resolve("pound.log");
-    configure(farm);
+    writeConfigFile(farm);
     this.poundctl = poundctl();
     this.process = launch();
     this.worker = awaitNewListeningWorker(-1);
@@ -67,7 +67,7 @@ public final class RealPound implements PoundProcess {
   }
 
   @Override
-  public void configure(Farm changed) throws IOException {
+  public void writeConfigFile(Farm changed) throws IOException {
     Files.writeString(
         config,
         PoundCfgWriter.write(
@@ -84,7 +84,7 @@ public final class RealPound implements PoundProcess {
   @Override
   public void restartAllProcessesAndRereadConfig() throws IOException {
     killAllProcesses();
-    Files.deleteIfExists(socket());
+    Files.deleteIfExists(sessionSocket());
     Files.deleteIfExists(directory.resolve("pound.ctl"));
     farm = configured;
     poundctl = poundctl();
@@ -123,7 +123,7 @@ public final class RealPound implements PoundProcess {
    * Returns a copy of the farm in which each listener or backend with port 0 has a free port
    * instead. Also starts an HTTP server for each such backend.
    */
-  private Farm assignFreePorts(Farm farm) throws IOException {
+  private Farm assignFreePortsAndStartBackends(Farm farm) throws IOException {
     List<Farm.Listener> listeners = new ArrayList<>();
     for (Farm.Listener l : farm.listeners()) {
       List<Farm.Service> services = new ArrayList<>();
@@ -197,7 +197,7 @@ public final class RealPound implements PoundProcess {
     return Awaitility.await("a worker of Pound listens")
         .atMost(START_TIMEOUT)
         .pollInterval(Duration.ofMillis(5))
-        .until(() -> findListeningWorker(previousPid), Optional::isPresent)
+        .until(() -> findNewWorkerOnceSocketsExist(previousPid), Optional::isPresent)
         .orElseThrow();
   }
 
@@ -205,11 +205,13 @@ public final class RealPound implements PoundProcess {
    * Returns Pound's new worker process once the session and control sockets exist, or empty until
    * then.
    */
-  private Optional<ProcessHandle> findListeningWorker(long previousWorkerPid) throws IOException {
+  private Optional<ProcessHandle> findNewWorkerOnceSocketsExist(long previousWorkerPid)
+      throws IOException {
     if (!process.isAlive()) {
       throw new IllegalStateException("Pound did not start: " + readLog());
     }
-    boolean socketsExist = Files.exists(socket()) && Files.exists(directory.resolve("pound.ctl"));
+    boolean socketsExist =
+        Files.exists(sessionSocket()) && Files.exists(directory.resolve("pound.ctl"));
     return socketsExist
         ? process.children().filter(child -> child.pid() != previousWorkerPid).findFirst()
         : Optional.empty();
@@ -221,12 +223,12 @@ public final class RealPound implements PoundProcess {
   }
 
   @Override
-  public Path config() {
+  public Path configFile() {
     return config;
   }
 
   @Override
-  public Path socket() {
+  public Path sessionSocket() {
     return directory.resolve("ssync_" + farm.name() + ".socket");
   }
 
@@ -245,7 +247,7 @@ public final class RealPound implements PoundProcess {
     // Delete the session socket file first, so that its reappearance shows that the new worker
     // process is listening. Look up the current worker, because the worker field is stale if Pound
     // has replaced a crashed worker.
-    Files.deleteIfExists(socket());
+    Files.deleteIfExists(sessionSocket());
     ProcessHandle current = process.children().findFirst().orElse(worker);
     current.destroyForcibly();
     worker = awaitNewListeningWorker(current.pid());

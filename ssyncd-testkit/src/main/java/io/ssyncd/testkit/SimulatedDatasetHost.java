@@ -88,7 +88,7 @@ public final class SimulatedDatasetHost implements AutoCloseable {
     }
     return Stream.concat(
             Stream.of("mkfs.btrfs", "zfs-fuse")
-                .filter(each -> ExternalCommand.find(each).isEmpty()),
+                .filter(each -> ExternalCommand.findExecutable(each).isEmpty()),
             Stream.of("/dev/loop-control", "/dev/fuse")
                 .filter(each -> !Files.exists(Path.of(each))))
         .findFirst()
@@ -174,7 +174,7 @@ public final class SimulatedDatasetHost implements AutoCloseable {
    * Returns the prefix that runs a command in this host's mount namespace, with {@code zfs} and
    * {@code btrfs} on the PATH.
    */
-  public List<String> commandPrefix() {
+  public List<String> commandPrefixToEnterMountNamespace() {
     return List.of("nsenter", "-t", Long.toString(holder.pid()), "-m", "--", "env", "PATH=" + PATH);
   }
 
@@ -193,7 +193,7 @@ public final class SimulatedDatasetHost implements AutoCloseable {
   /** Runs a program in the host's mount namespace. */
   public ExternalCommand.Result run(String... command) {
     return ExternalCommand.run(
-        Stream.concat(commandPrefix().stream(), Stream.of(command)).toList());
+        Stream.concat(commandPrefixToEnterMountNamespace().stream(), Stream.of(command)).toList());
   }
 
   /**

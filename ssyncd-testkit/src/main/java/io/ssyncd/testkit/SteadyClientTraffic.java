@@ -32,7 +32,7 @@ public final class SteadyClientTraffic {
 
   /**
    * Starts traffic at every running Pound. The session keys start with the prefix that {@link
-   * #currentSessionKeyPrefix} returns.
+   * #sessionKeyPrefixOfLatestTraffic} returns.
    */
   public void start() {
     for (DaemonMember member : cluster.members()) {
@@ -40,13 +40,16 @@ public final class SteadyClientTraffic {
         membersWithTraffic.add(member.name());
         rounds.merge(member.name(), 1, Integer::sum);
         setSimulatedRequestRate(
-            member, perSecond, LONGER_THAN_ANY_TEST_SECONDS, currentSessionKeyPrefix(member));
+            member,
+            perSecond,
+            LONGER_THAN_ANY_TEST_SECONDS,
+            sessionKeyPrefixOfLatestTraffic(member));
       }
     }
   }
 
   /** Returns the session key prefix of the traffic most recently started at the member's Pound. */
-  public String currentSessionKeyPrefix(DaemonMember member) {
+  public String sessionKeyPrefixOfLatestTraffic(DaemonMember member) {
     return member.name() + "-" + rounds.getOrDefault(member.name(), 0) + "-";
   }
 
@@ -60,7 +63,8 @@ public final class SteadyClientTraffic {
     if (membersWithTraffic.remove(member.name()) && member.pound(farm).isAlive()) {
       // Stop the traffic by sending the Pound simulator a new "rate" command, which cancels the
       // running one. The new command has a duration of zero, so it makes only one last request.
-      setSimulatedRequestRate(member, 10_000, 0, "last-of-" + currentSessionKeyPrefix(member));
+      setSimulatedRequestRate(
+          member, 10_000, 0, "last-of-" + sessionKeyPrefixOfLatestTraffic(member));
       member.pound(farm).runSimulatorCommand("wait");
     }
   }

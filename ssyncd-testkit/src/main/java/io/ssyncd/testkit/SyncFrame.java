@@ -68,7 +68,8 @@ public record SyncFrame(
     return new SyncFrame(action, farm, listener, service, backend, key, newContent, lastAccess);
   }
 
-  public SyncFrame withIds(int newListener, int newService, int newBackend) {
+  public SyncFrame withListenerServiceAndBackendIds(
+      int newListener, int newService, int newBackend) {
     return new SyncFrame(
         action, farm, newListener, newService, newBackend, key, content, lastAccess);
   }

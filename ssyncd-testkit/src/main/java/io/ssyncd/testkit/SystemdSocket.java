@@ -44,7 +44,7 @@ public final class SystemdSocket implements AutoCloseable {
    * Receives datagrams until one contains the given assignment, and returns all assignments of that
    * datagram.
    */
-  public List<String> receiveUntil(String expectedStateLine) throws IOException {
+  public List<String> receiveUntilDatagramContains(String expectedStateLine) throws IOException {
     List<String> assignments = receive();
     while (!assignments.contains(expectedStateLine)) {
       assignments = receive();

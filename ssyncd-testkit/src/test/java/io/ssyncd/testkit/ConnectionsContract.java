@@ -1,6 +1,6 @@
 package io.ssyncd.testkit;
 
-import static io.ssyncd.testkit.PoundProcess.encodeSessionKey;
+import static io.ssyncd.testkit.PoundProcess.encodeSessionKeyAsLatin1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -16,7 +16,7 @@ abstract class ConnectionsContract extends PoundConformance {
   @Test
   void poundSendsNoEventsUntilADumpIsRequested() throws IOException {
     PoundSessionSocketClient client = connect();
-    pound.addSession(0, 3, encodeSessionKey("before"), 1);
+    pound.addSession(0, 3, encodeSessionKeyAsLatin1("before"), 1);
 
     assertThat(client.readFrames(QUIET)).isEmpty();
     assertThat(keys(dump(client, 1))).containsExactly("before");
@@ -28,7 +28,7 @@ abstract class ConnectionsContract extends PoundConformance {
     client.send(write(0, 3, 1, "written").encode());
     Awaitility.await().atMost(TIMEOUT).until(() -> pound.sessions().size() == 1);
 
-    pound.addSession(0, 3, encodeSessionKey("after"), 1);
+    pound.addSession(0, 3, encodeSessionKeyAsLatin1("after"), 1);
 
     assertThat(keys(frames(client, 1))).containsExactly("after");
   }
@@ -37,7 +37,7 @@ abstract class ConnectionsContract extends PoundConformance {
   void poundSendsEventsToNewestConnectionOnceADumpIsRequested() throws IOException {
     PoundSessionSocketClient old = subscribeToEvents();
     PoundSessionSocketClient young = connectAndAwaitAccept("young");
-    pound.addSession(0, 3, encodeSessionKey("a"), 1);
+    pound.addSession(0, 3, encodeSessionKeyAsLatin1("a"), 1);
 
     assertThat(old.readFrames(QUIET)).isEmpty();
     assertThat(young.readFrames(QUIET)).isEmpty();
@@ -45,7 +45,7 @@ abstract class ConnectionsContract extends PoundConformance {
     old.send(SyncFrame.encodeDumpRequest(FARM));
     assertThat(keys(frames(young, 2))).containsExactlyInAnyOrder("a", "young");
     assertThat(old.readFrames(QUIET)).isEmpty();
-    pound.addSession(0, 3, encodeSessionKey("b"), 1);
+    pound.addSession(0, 3, encodeSessionKeyAsLatin1("b"), 1);
     assertThat(keys(frames(young, 1))).containsExactly("b");
   }
 
@@ -72,7 +72,7 @@ abstract class ConnectionsContract extends PoundConformance {
         .atMost(TIMEOUT)
         .until(
             () -> {
-              pound.addSession(0, 3, encodeSessionKey("young"), 1);
+              pound.addSession(0, 3, encodeSessionKeyAsLatin1("young"), 1);
               return young.readFrames(QUIET).isEmpty();
             });
 
@@ -116,7 +116,7 @@ abstract class ConnectionsContract extends PoundConformance {
     PoundSessionSocketClient client = subscribeToEvents();
     breakEventStream(client);
 
-    pound.addSession(0, 3, encodeSessionKey("unheard"), 1);
+    pound.addSession(0, 3, encodeSessionKeyAsLatin1("unheard"), 1);
     PoundSessionSocketClient next = connect();
     assertThat(next.requestDump(FARM, QUIET)).isEmpty();
     next.send(write(0, 3, 1, "written").encode());
@@ -127,7 +127,7 @@ abstract class ConnectionsContract extends PoundConformance {
 
     pound.restartWorker();
     PoundSessionSocketClient last = subscribeToEvents();
-    pound.addSession(0, 3, encodeSessionKey("heard"), 1);
+    pound.addSession(0, 3, encodeSessionKeyAsLatin1("heard"), 1);
     assertThat(keys(frames(last, 1))).containsExactly("heard");
   }
 
@@ -165,7 +165,7 @@ abstract class ConnectionsContract extends PoundConformance {
             () -> {
               try {
                 for (int i = 0; i < count; i++) {
-                  pound.sendClientRequest(0, 3, encodeSessionKey("stall-" + i));
+                  pound.sendClientRequest(0, 3, encodeSessionKeyAsLatin1("stall-" + i));
                   progress.incrementAndGet();
                 }
               } catch (IOException | IllegalStateException e) {

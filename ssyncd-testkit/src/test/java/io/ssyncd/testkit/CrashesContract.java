@@ -19,8 +19,9 @@ abstract class CrashesContract extends PoundConformance {
         Arguments.of("capture 35: service 9 of 4", ProtocolCaptures.readCapture("35")),
         Arguments.of("empty key", good.withKey(new byte[0]).encode()),
         Arguments.of("empty content", good.withContent(new byte[0]).encode()),
-        Arguments.of("service 4 of 4", good.withIds(0, 4, 0).encode()),
-        Arguments.of("service 4 of 4, listener 1", good.withIds(1, 4, 0).encode()));
+        Arguments.of("service 4 of 4", good.withListenerServiceAndBackendIds(0, 4, 0).encode()),
+        Arguments.of(
+            "service 4 of 4, listener 1", good.withListenerServiceAndBackendIds(1, 4, 0).encode()));
   }
 
   @ParameterizedTest(name = "{0}")

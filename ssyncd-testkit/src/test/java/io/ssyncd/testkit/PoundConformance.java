@@ -71,7 +71,7 @@ abstract class PoundConformance {
         Awaitility.await()
             .atMost(TIMEOUT)
             .ignoreExceptionsMatching(e -> e instanceof SocketException)
-            .until(() -> PoundSessionSocketClient.connect(pound.socket()), c -> true);
+            .until(() -> PoundSessionSocketClient.connect(pound.sessionSocket()), c -> true);
     clients.add(client);
     return client;
   }
@@ -87,10 +87,10 @@ abstract class PoundConformance {
         .atMost(TIMEOUT)
         .until(
             () -> {
-              pound.addSession(0, 3, PoundProcess.encodeSessionKey("marker"), 0);
+              pound.addSession(0, 3, PoundProcess.encodeSessionKeyAsLatin1("marker"), 0);
               return !client.readFrames(Duration.ofMillis(50)).isEmpty();
             });
-    pound.deleteSession(0, 3, PoundProcess.encodeSessionKey("marker"));
+    pound.deleteSession(0, 3, PoundProcess.encodeSessionKeyAsLatin1("marker"));
     Awaitility.await("the marker is gone")
         .atMost(TIMEOUT)
         .until(

@@ -1,6 +1,6 @@
 package io.ssyncd.testkit;
 
-import static io.ssyncd.testkit.PoundProcess.encodeSessionKey;
+import static io.ssyncd.testkit.PoundProcess.encodeSessionKeyAsLatin1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.pound.standin.Session;
@@ -47,7 +47,7 @@ abstract class SessionEventsContract extends PoundConformance {
     PoundSessionSocketClient client = subscribeToEvents();
     byte[] captured = ProtocolCaptures.readCapture(capture);
 
-    pound.sendClientRequest(listener, service, encodeSessionKey(text));
+    pound.sendClientRequest(listener, service, encodeSessionKeyAsLatin1(text));
 
     byte[] announced = client.read(captured.length, TIMEOUT);
     SyncFrame frame = only(SyncFrame.parse(announced));
@@ -61,7 +61,7 @@ abstract class SessionEventsContract extends PoundConformance {
   void refreshEventMatchesCapturedBytesAndIsSentOncePerSecond() throws IOException {
     PoundSessionSocketClient client = subscribeToEvents();
     byte[] captured = ProtocolCaptures.readCapture("11");
-    pound.sendClientRequest(0, 3, encodeSessionKey("abc"));
+    pound.sendClientRequest(0, 3, encodeSessionKeyAsLatin1("abc"));
     SyncFrame added = only(SyncFrame.parse(client.read(captured.length, TIMEOUT)));
 
     List<SyncFrame> updates = new ArrayList<>();
@@ -71,7 +71,7 @@ abstract class SessionEventsContract extends PoundConformance {
         .pollInterval(Duration.ofMillis(10))
         .until(
             () -> {
-              pound.sendClientRequest(0, 3, encodeSessionKey("abc"));
+              pound.sendClientRequest(0, 3, encodeSessionKeyAsLatin1("abc"));
               requests[0]++;
               updates.addAll(client.readFrames(Duration.ofMillis(5)));
               return updates.size() >= 2;
@@ -90,7 +90,7 @@ abstract class SessionEventsContract extends PoundConformance {
     PoundSessionSocketClient client = subscribeToEvents();
     byte[] captured = ProtocolCaptures.readCapture("12");
     byte[] first = Arrays.copyOf(captured, captured.length / 2);
-    pound.sendClientRequest(0, 0, encodeSessionKey("127.0.0.1"));
+    pound.sendClientRequest(0, 0, encodeSessionKeyAsLatin1("127.0.0.1"));
 
     SyncFrame added = only(SyncFrame.parse(client.read(first.length, TIMEOUT)));
 
@@ -103,11 +103,11 @@ abstract class SessionEventsContract extends PoundConformance {
   void poundctlAddDeleteAndFlushEventsMatchCapturedBytes() throws IOException {
     PoundSessionSocketClient client = subscribeToEvents();
 
-    pound.addSession(0, 3, encodeSessionKey("ctlkey"), 1);
-    pound.addSession(0, 3, encodeSessionKey("ctlkey"), 0);
-    pound.addSession(0, 3, encodeSessionKey("abc"), 1);
-    pound.deleteSession(0, 3, encodeSessionKey("abc"));
-    pound.addSession(0, 3, encodeSessionKey("A".repeat(127)), 0);
+    pound.addSession(0, 3, encodeSessionKeyAsLatin1("ctlkey"), 1);
+    pound.addSession(0, 3, encodeSessionKeyAsLatin1("ctlkey"), 0);
+    pound.addSession(0, 3, encodeSessionKeyAsLatin1("abc"), 1);
+    pound.deleteSession(0, 3, encodeSessionKeyAsLatin1("abc"));
+    pound.addSession(0, 3, encodeSessionKeyAsLatin1("A".repeat(127)), 0);
     pound.deleteBackendSessions(0, 3, 0);
 
     List<SyncFrame> events = frames(client, 7);
@@ -126,9 +126,9 @@ abstract class SessionEventsContract extends PoundConformance {
   @Test
   void poundDeletesAllSessionsOfADeadBackend() throws IOException {
     PoundSessionSocketClient client = subscribeToEvents();
-    pound.addSession(1, 1, encodeSessionKey("a"), 0);
-    pound.addSession(1, 1, encodeSessionKey("b"), 0);
-    pound.addSession(1, 1, encodeSessionKey("c"), 1);
+    pound.addSession(1, 1, encodeSessionKeyAsLatin1("a"), 0);
+    pound.addSession(1, 1, encodeSessionKeyAsLatin1("b"), 0);
+    pound.addSession(1, 1, encodeSessionKeyAsLatin1("c"), 1);
     frames(client, 3);
 
     pound.simulateBackendFailure(1, 1, 0);
@@ -144,7 +144,7 @@ abstract class SessionEventsContract extends PoundConformance {
   @Test
   void disablingABackendSendsNoEvents() throws IOException {
     PoundSessionSocketClient client = subscribeToEvents();
-    pound.addSession(0, 3, encodeSessionKey("a"), 1);
+    pound.addSession(0, 3, encodeSessionKeyAsLatin1("a"), 1);
     frames(client, 1);
 
     pound.setBackendDisabled(0, 3, 1, true);
@@ -173,7 +173,7 @@ abstract class SessionEventsContract extends PoundConformance {
     IntStream.range(0, 60).forEach(i -> sendUnchecked(client, write(0, 3, 0, "key-" + i)));
     Awaitility.await().atMost(TIMEOUT).until(() -> pound.sessions().size() == 60);
     for (int i = 0; i < 45; i++) {
-      pound.deleteSession(0, 3, encodeSessionKey("key-" + i));
+      pound.deleteSession(0, 3, encodeSessionKeyAsLatin1("key-" + i));
     }
 
     List<String> dumped = keys(dump(client, 15));
@@ -198,13 +198,13 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void sessionSocketHasOwnerOnlyPermissions() throws IOException {
-    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(pound.socket())))
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(pound.sessionSocket())))
         .isEqualTo("rwx------");
   }
 
   @Test
   void restartedPoundHasNewPidAndNoSessions() throws IOException {
-    pound.addSession(0, 3, encodeSessionKey("a"), 1);
+    pound.addSession(0, 3, encodeSessionKeyAsLatin1("a"), 1);
     long before = pound.pid();
 
     pound.restartWorker();
@@ -217,8 +217,8 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void poundctlAndDumpListTheSameSessions() throws IOException {
-    pound.addSession(0, 3, encodeSessionKey("a"), 1);
-    pound.addSession(1, 1, encodeSessionKey("b"), 2);
+    pound.addSession(0, 3, encodeSessionKeyAsLatin1("a"), 1);
+    pound.addSession(1, 1, encodeSessionKeyAsLatin1("b"), 2);
 
     List<SyncFrame> dump = dump(connect(), 2);
 

@@ -150,7 +150,7 @@ class SimulatorCapturedBytesTest {
   void simulatedPoundIgnoresFramesMeantForALegacyBackup() throws IOException {
     // A legacy master sends CLEAR, ADD, UPDATE and DELETE frames to its backup. Pound ignores all
     // four.
-    pound.addSession(0, 0, PoundProcess.encodeSessionKey("alpha"), 1);
+    pound.addSession(0, 0, PoundProcess.encodeSessionKeyAsLatin1("alpha"), 1);
     client.send(ProtocolCaptures.readCapture("51"));
     client.send(ProtocolCaptures.readCapture("31"));
     Awaitility.await().until(() -> pound.stats().dumps() == 2);

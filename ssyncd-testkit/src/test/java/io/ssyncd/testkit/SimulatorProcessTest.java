@@ -1,6 +1,6 @@
 package io.ssyncd.testkit;
 
-import static io.ssyncd.testkit.PoundProcess.encodeSessionKey;
+import static io.ssyncd.testkit.PoundProcess.encodeSessionKeyAsLatin1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -17,7 +17,7 @@ class SimulatorProcessTest {
   @Test
   void simulatedCrashExitsLikeASegmentationFault(@TempDir Path directory) throws IOException {
     try (PoundSimulatorProcess pound = PoundProcess.startSimulator(directory, Fixture.farm());
-        PoundSessionSocketClient client = PoundSessionSocketClient.connect(pound.socket())) {
+        PoundSessionSocketClient client = PoundSessionSocketClient.connect(pound.sessionSocket())) {
       client.send(ProtocolCaptures.readCapture("35"));
 
       Awaitility.await().until(() -> !pound.isAlive());
@@ -43,8 +43,8 @@ class SimulatorProcessTest {
       throws IOException {
     try (PoundSimulatorProcess pound =
         PoundSimulatorProcess.start(directory, Fixture.farm(), "--clock", "1900000000")) {
-      pound.addSession(0, 3, encodeSessionKey("a"), 1);
-      pound.sendClientRequest(1, 1, encodeSessionKey("b"));
+      pound.addSession(0, 3, encodeSessionKeyAsLatin1("a"), 1);
+      pound.sendClientRequest(1, 1, encodeSessionKeyAsLatin1("b"));
       assertThat(pound.sessionCount()).isEqualTo(2);
       assertThat(pound.runCommandAndReadAllLines("dump"))
           .contains("0 3 1 61 127.0.0.1 1900000000")
@@ -72,7 +72,8 @@ class SimulatorProcessTest {
   void stalledSimulatorAcceptsNoConnectionUntilResumed(@TempDir Path directory) throws IOException {
     try (PoundSimulatorProcess pound = PoundProcess.startSimulator(directory, Fixture.farm())) {
       pound.runCommand("stall");
-      try (PoundSessionSocketClient client = PoundSessionSocketClient.connect(pound.socket())) {
+      try (PoundSessionSocketClient client =
+          PoundSessionSocketClient.connect(pound.sessionSocket())) {
         client.send(ProtocolCaptures.readCapture("32"));
         assertThat(pound.readStatistic("connections")).isEqualTo("0");
         pound.runCommand("resume");
@@ -84,7 +85,7 @@ class SimulatorProcessTest {
   @Test
   void dumpsAllOf100000Sessions(@TempDir Path directory) throws IOException {
     try (PoundSimulatorProcess pound = PoundProcess.startSimulator(directory, Fixture.farm());
-        PoundSessionSocketClient client = PoundSessionSocketClient.connect(pound.socket())) {
+        PoundSessionSocketClient client = PoundSessionSocketClient.connect(pound.sessionSocket())) {
       pound.generateTraffic(100_000, "many-");
 
       assertThat(

@@ -1,6 +1,6 @@
 package io.ssyncd.testkit;
 
-import static io.ssyncd.testkit.PoundProcess.encodeSessionKey;
+import static io.ssyncd.testkit.PoundProcess.encodeSessionKeyAsLatin1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -65,7 +65,7 @@ abstract class WritesContract extends PoundConformance {
   @ParameterizedTest
   @ValueSource(ints = {24, 40, 56, 248})
   void poundCorruptsUnterminatedKeyIfMallocAddsNoPadding(int size) throws IOException {
-    byte[] text = encodeSessionKey("x".repeat(size));
+    byte[] text = encodeSessionKeyAsLatin1("x".repeat(size));
     SyncFrame session = only(writeAndDump(write(0, 3, 1, "").withKey(text).encode()));
 
     assertThat(session.key().length).isGreaterThan(size);
@@ -82,7 +82,7 @@ abstract class WritesContract extends PoundConformance {
   @ParameterizedTest
   @ValueSource(ints = {8, 23, 25, 39, 255})
   void poundKeepsUnterminatedKeyIntactIfMallocAddsPadding(int size) throws IOException {
-    byte[] text = encodeSessionKey("y".repeat(size));
+    byte[] text = encodeSessionKeyAsLatin1("y".repeat(size));
 
     assertThat(only(writeAndDump(write(0, 3, 1, "").withKey(text).encode())).key()).isEqualTo(text);
   }
@@ -141,7 +141,7 @@ abstract class WritesContract extends PoundConformance {
     SyncFrame frame = SyncFrame.createWriteFrame("another", 0, 3, 1, "k", 1_900_000_000);
 
     SyncFrame session =
-        only(writeAndDump(frame.withContent(encodeSessionKey("192.0.2.1\0")).encode()));
+        only(writeAndDump(frame.withContent(encodeSessionKeyAsLatin1("192.0.2.1\0")).encode()));
 
     assertThat(session.farm()).isEqualTo(FARM);
     assertThat(session.contentText()).isEqualTo("127.0.0.1");

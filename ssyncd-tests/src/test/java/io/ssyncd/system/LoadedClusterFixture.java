@@ -1,7 +1,7 @@
 package io.ssyncd.system;
 
-import io.ssyncd.testkit.AcknowledgedSessions;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.CommittedSessionKeyCollector;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SteadyClientTraffic;
@@ -24,7 +24,7 @@ public abstract class LoadedClusterFixture {
   @TempDir Path dir;
   public DaemonCluster cluster;
   public SteadyClientTraffic clients;
-  public final AcknowledgedSessions acknowledged = new AcknowledgedSessions();
+  public final CommittedSessionKeyCollector acknowledged = new CommittedSessionKeyCollector();
   public final PauseDurations pauses = new PauseDurations();
 
   @BeforeEach
@@ -61,7 +61,7 @@ public abstract class LoadedClusterFixture {
                 .map(
                     one ->
                         acknowledged.firstAckNanoTimeForKeyPrefix(
-                            clients.currentSessionKeyPrefix(one)))
+                            clients.sessionKeyPrefixOfLatestTraffic(one)))
                 .filter(OptionalLong::isPresent)
                 .map(OptionalLong::getAsLong)
                 .findFirst());

@@ -29,7 +29,7 @@ public final class PoundHttpSimulator implements AutoCloseable {
   public PoundHttpSimulator(Host host, Path java) throws IOException {
     command =
         new ProcessBuilder(
-                host.buildCommandLine(
+                host.buildCommandLineToRunOnHost(
                     java.toString(),
                     "-Xmx32m",
                     "-XX:TieredStopAtLevel=1",

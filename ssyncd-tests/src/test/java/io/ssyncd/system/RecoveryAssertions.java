@@ -2,7 +2,7 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.AcknowledgedSessions;
+import io.ssyncd.testkit.CommittedSessionKeyCollector;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SteadyClientTraffic;
@@ -19,18 +19,20 @@ public final class RecoveryAssertions {
    * @return the leader
    */
   public static DaemonMember assertRecovered(
-      DaemonCluster cluster, AcknowledgedSessions acknowledged, SteadyClientTraffic clients) {
+      DaemonCluster cluster,
+      CommittedSessionKeyCollector acknowledged,
+      SteadyClientTraffic clients) {
     clients.stop();
     DaemonMember leader = cluster.awaitLeader();
     // A session that is acknowledged after this point may not be applied on every member yet.
-    Set<String> keys = acknowledged.keys();
-    cluster.awaitConvergence();
+    Set<String> keys = acknowledged.sessionKeys();
+    cluster.awaitSameReplicatedStateOnRunningMembers();
     assertThat(cluster.runningMembers()).isEqualTo(cluster.members());
     for (DaemonMember member : cluster.members()) {
       assertThat(acknowledged.findKeysMissingOnMember(member, "f1"))
           .as(
               "what was acknowledged and %s has not, of %d sessions",
-              member.name(), acknowledged.count())
+              member.name(), acknowledged.sessionKeyCount())
           .doesNotContainAnyElementsOf(keys);
     }
     return leader;

@@ -21,7 +21,7 @@ public class ClusterView extends JsonView {
     return stringField("node");
   }
 
-  public String state() {
+  public String lifecycleState() {
     return stringField("state");
   }
 

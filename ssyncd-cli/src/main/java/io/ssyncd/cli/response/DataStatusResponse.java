@@ -94,7 +94,7 @@ public final class DataStatusResponse extends JsonView {
       return field("reachable").asBoolean();
     }
 
-    public String state() {
+    public String replicationState() {
       return stringField("state");
     }
 
@@ -102,7 +102,7 @@ public final class DataStatusResponse extends JsonView {
       return stringField("holds", "-");
     }
 
-    public boolean hasSnapshotAge() {
+    public boolean isSnapshotAgeKnown() {
       return json().hasNonNull(AGE_SECONDS);
     }
 

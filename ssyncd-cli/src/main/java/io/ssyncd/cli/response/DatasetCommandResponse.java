@@ -25,7 +25,7 @@ public final class DatasetCommandResponse extends JsonView {
     return field("dryRun").asBoolean();
   }
 
-  public List<String> destroyedCopyNames() {
+  public List<String> destroyedDatasetCopyNames() {
     return stringListField("dropped");
   }
 }

@@ -15,7 +15,7 @@ public final class DiffResponse extends JsonView {
     return field("index").asLong();
   }
 
-  public String comparisonResult() {
+  public String overallComparisonResult() {
     return stringField("result");
   }
 
@@ -35,7 +35,7 @@ public final class DiffResponse extends JsonView {
   }
 
   /** Returns whether more records differ than are listed. */
-  public boolean hasUnlistedDifferingRecords() {
+  public boolean isListOfDifferingRecordsTruncated() {
     return field("more").asBoolean();
   }
 
@@ -55,7 +55,7 @@ public final class DiffResponse extends JsonView {
       super(json);
     }
 
-    public String comparisonResult() {
+    public String recordComparisonResult() {
       return stringField("result");
     }
 

@@ -59,7 +59,7 @@ public final class DigestResponse extends JsonView {
      * Returns the result of comparing the members' digests, such as {@code equal} or {@code
      * differs}.
      */
-    public String comparisonResult() {
+    public String digestComparisonResult() {
       return stringField("result");
     }
 

@@ -31,7 +31,7 @@ public final class FileSetVersionView extends JsonView {
     return stringField("note");
   }
 
-  public String state() {
+  public String rolloutState() {
     return stringField("state");
   }
 

@@ -20,7 +20,7 @@ public final class FilesDiffResponse extends JsonView {
     return stringField("against");
   }
 
-  public List<FileDiff> files() {
+  public List<FileDiff> differingFiles() {
     return mapArrayElements(field("files"), FileDiff::new);
   }
 
@@ -29,7 +29,7 @@ public final class FilesDiffResponse extends JsonView {
     return field("more").asLong();
   }
 
-  public boolean hasUnreplicableFiles() {
+  public boolean hasFilesThatCannotBeReplicated() {
     return json().hasNonNull(WITHHELD);
   }
 

@@ -37,7 +37,7 @@ public final class FilesDismissResponse extends JsonView {
       return stringField("name");
     }
 
-    public int conflictCopyCount() {
+    public int reportedConflictCopyCount() {
       return field("copies").asInt();
     }
 

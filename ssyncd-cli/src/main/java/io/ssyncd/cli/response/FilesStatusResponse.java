@@ -27,11 +27,11 @@ public final class FilesStatusResponse extends JsonView {
       return stringField("name");
     }
 
-    public String path() {
+    public String directoryPath() {
       return stringField("path");
     }
 
-    public boolean isEqualOnAllMembers() {
+    public boolean areFilesEqualOnAllMembers() {
       return field("equal").asBoolean();
     }
 
@@ -43,12 +43,12 @@ public final class FilesStatusResponse extends JsonView {
       return new FileSetVersionView(field(CURRENT));
     }
 
-    public boolean hasPendingVersion() {
+    public boolean hasVersionBeingRolledOut() {
       return field(PENDING_VERSION).isObject();
     }
 
     /** Returns the new version of the file set that is still being distributed to the members. */
-    public FileSetVersionView pendingVersion() {
+    public FileSetVersionView versionBeingRolledOut() {
       return new FileSetVersionView(field(PENDING_VERSION));
     }
 
@@ -81,7 +81,7 @@ public final class FilesStatusResponse extends JsonView {
       return field("number").asLong();
     }
 
-    public String digest() {
+    public String digestOfLocalFiles() {
       return stringField("digest", "-");
     }
 

@@ -40,7 +40,7 @@ public final class HandoverResponse extends JsonView {
    * Returns how many seconds the caller should add to its usual timeout when it waits for the
    * daemon to exit.
    */
-  public long extraShutdownTimeoutSeconds() {
+  public long extraSecondsToWaitForDaemonExit() {
     return field("delaySeconds").asLong();
   }
 }

@@ -22,14 +22,14 @@ public final class ImportResponse extends JsonView {
     return field("connected").asBoolean();
   }
 
-  public long legacyMasterConnectionCount() {
+  public long countOfConnectionsToLegacyMaster() {
     return field("connections").asLong();
   }
 
   /**
    * Returns whether the import has received all records that the legacy C++ master already held.
    */
-  public boolean hasReceivedAllRecords() {
+  public boolean isInitialTransferComplete() {
     return field("complete").asBoolean();
   }
 
@@ -45,11 +45,11 @@ public final class ImportResponse extends JsonView {
     return mapArrayElements(field("scopes"), RecordCountItem::new);
   }
 
-  public List<String> notes() {
+  public List<String> notesForOperator() {
     return stringListField("notes");
   }
 
-  public MessageOutcomeCounts messageCountsForRecordKind(String kind) {
+  public MessageOutcomeCounts messageOutcomeCountsForRecordKind(String kind) {
     return new MessageOutcomeCounts(field(kind));
   }
 
@@ -72,7 +72,7 @@ public final class ImportResponse extends JsonView {
       return field("updated").asLong();
     }
 
-    public long unchangedRecordCount() {
+    public long alreadyUpToDateRecordCount() {
       return field("unchanged").asLong();
     }
 
@@ -93,7 +93,7 @@ public final class ImportResponse extends JsonView {
       return field("older").asLong();
     }
 
-    public long expiredRecordCount() {
+    public long expiredOnArrivalRecordCount() {
       return field("expired").asLong();
     }
 

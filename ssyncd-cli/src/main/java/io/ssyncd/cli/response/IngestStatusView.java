@@ -49,7 +49,7 @@ public final class IngestStatusView extends ScopeView {
    * Returns a status whose fields are all missing. It stands for a farm, table or map from which
    * this member reads no changes.
    */
-  public static IngestStatusView emptyView() {
+  public static IngestStatusView placeholderForMissingStatus() {
     return new IngestStatusView(MissingNode.getInstance());
   }
 

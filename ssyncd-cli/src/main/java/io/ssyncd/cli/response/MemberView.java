@@ -21,11 +21,11 @@ public final class MemberView extends JsonView {
     return stringField("address");
   }
 
-  public String role() {
+  public String raftRole() {
     return stringField("role", "-");
   }
 
-  public String state() {
+  public String lifecycleState() {
     return stringField("state", "-");
   }
 
@@ -93,7 +93,7 @@ public final class MemberView extends JsonView {
       super(json);
     }
 
-    public String state() {
+    public String overallReadiness() {
       return stringField("state");
     }
 
@@ -105,7 +105,7 @@ public final class MemberView extends JsonView {
       return field("reported").asBoolean(true);
     }
 
-    public List<ComponentReadiness> components() {
+    public List<ComponentReadiness> readinessPerComponent() {
       return mapArrayElements(field("subjects"), ComponentReadiness::new);
     }
   }
@@ -129,7 +129,7 @@ public final class MemberView extends JsonView {
      * Returns whether this problem results from a setting that the operator chose deliberately,
      * rather than from a fault.
      */
-    public boolean isCausedByConfiguration() {
+    public boolean isProblemCausedByDeliberateSetting() {
       return field("deliberate").asBoolean();
     }
 

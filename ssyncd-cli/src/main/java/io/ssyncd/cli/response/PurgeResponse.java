@@ -38,11 +38,11 @@ public final class PurgeResponse extends JsonView {
       super(json);
     }
 
-    public List<String> finishedMembers() {
+    public List<String> membersFinishedErasing() {
       return stringListField("done");
     }
 
-    public List<String> pendingMembers() {
+    public List<String> membersNotFinishedErasing() {
       return stringListField("open");
     }
 

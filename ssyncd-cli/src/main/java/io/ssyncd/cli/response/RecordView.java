@@ -59,7 +59,7 @@ public class RecordView extends ScopeView {
    * Returns the backend address if the record is a Pound session. For other records, such as
    * xt_recent entries, returns the client address.
    */
-  public String address() {
+  public String backendOrClientAddress() {
     return stringField("address");
   }
 
@@ -154,7 +154,7 @@ public class RecordView extends ScopeView {
     return field("lastSeenMs").asLong();
   }
 
-  public int ttl() {
+  public int packetTtl() {
     return field("ttl").asInt();
   }
 

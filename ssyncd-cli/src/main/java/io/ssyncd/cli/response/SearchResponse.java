@@ -94,7 +94,7 @@ public final class SearchResponse extends JsonView {
       return field(INDEX).asLong();
     }
 
-    public String time() {
+    public String logEntryTime() {
       return timestampField("at");
     }
 
@@ -124,7 +124,7 @@ public final class SearchResponse extends JsonView {
     }
 
     /** Returns whether the record is still in the replicated state. */
-    public boolean stillExists() {
+    public boolean isStillInReplicatedState() {
       return field("held").asBoolean();
     }
   }

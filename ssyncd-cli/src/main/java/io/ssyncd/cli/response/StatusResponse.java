@@ -16,11 +16,11 @@ public final class StatusResponse extends ClusterView {
     super(json);
   }
 
-  public String role() {
+  public String raftRole() {
     return stringField("role");
   }
 
-  public String lastStateChangeTime() {
+  public String lastLifecycleStateChangeTime() {
     return timestampField("stateSince");
   }
 
@@ -68,7 +68,7 @@ public final class StatusResponse extends ClusterView {
    * @param ingestStatusIndex an index into {@link #ingestStatuses}; selects the farm, tables or
    *     maps
    */
-  public PoundOrKernelWriteStatus localWriteStatusAt(int ingestStatusIndex) {
+  public PoundOrKernelWriteStatus localWriteStatusForIngestStatus(int ingestStatusIndex) {
     return new PoundOrKernelWriteStatus(field(SINKS).path(ingestStatusIndex));
   }
 
@@ -77,7 +77,7 @@ public final class StatusResponse extends ClusterView {
   }
 
   /** Returns the number of replicated records by kind, then by farm, table or map. */
-  public Map<String, Map<String, Long>> recordCounts() {
+  public Map<String, Map<String, Long>> recordCountsByKindThenFarmOrTable() {
     Map<String, Map<String, Long>> counts = new LinkedHashMap<>();
     for (Map.Entry<String, JsonNode> kind : field("sessions").properties()) {
       counts.put(kind.getKey(), toCountsByFieldName(kind.getValue()));
@@ -131,11 +131,11 @@ public final class StatusResponse extends ClusterView {
       super(json);
     }
 
-    public String state() {
+    public String writeState() {
       return stringField("state");
     }
 
-    public String lastStateChangeTime() {
+    public String lastWriteStateChangeTime() {
       return timestampField("stateSince");
     }
 
@@ -159,7 +159,7 @@ public final class StatusResponse extends ClusterView {
      * Returns a placeholder whose fields are all missing. Use it when this member reports no write
      * status for a farm, table or map.
      */
-    public static PoundOrKernelWriteStatus emptyView() {
+    public static PoundOrKernelWriteStatus placeholderForMissingStatus() {
       return new PoundOrKernelWriteStatus(MissingNode.getInstance());
     }
   }
@@ -199,7 +199,7 @@ public final class StatusResponse extends ClusterView {
       return stringField("name");
     }
 
-    public boolean isEqualOnAllMembers() {
+    public boolean areFilesEqualOnAllMembers() {
       return field("equal").asBoolean();
     }
 

@@ -66,7 +66,7 @@ public final class TopResponse extends ClusterView {
       super(json);
     }
 
-    public String time() {
+    public String changedAt() {
       return timestampField("at");
     }
 

@@ -10,7 +10,7 @@ public final class WarningView extends JsonView {
     super(json);
   }
 
-  public String code() {
+  public String warningCode() {
     return stringField("code");
   }
 
@@ -19,7 +19,7 @@ public final class WarningView extends JsonView {
    * text, and no structured fields.
    */
   public Warning toWarning() {
-    return new Warning(code(), stringField("text"), stringMapField("fields"));
+    return new Warning(warningCode(), stringField("text"), stringMapField("fields"));
   }
 
   /**

@@ -48,7 +48,7 @@ public final class WriteResponse extends JsonView {
     return mapArrayElements(field("scopes"), ScopeReportView::new);
   }
 
-  public List<String> notes() {
+  public List<String> notesForOperator() {
     return stringListField("notes");
   }
 
@@ -102,7 +102,7 @@ public final class WriteResponse extends JsonView {
       return toCountsByFieldName(field("reasons"));
     }
 
-    public List<String> refusedOrMismatchedRecordExamples() {
+    public List<String> examplesOfRefusedOrMismatchedRecords() {
       return stringListField("examples");
     }
 
@@ -114,7 +114,7 @@ public final class WriteResponse extends JsonView {
       return stringListField("planned");
     }
 
-    public List<String> notes() {
+    public List<String> notesForOperator() {
       return stringListField("notes");
     }
   }

@@ -48,7 +48,7 @@ public final class RecordKindAndFarmArguments {
   @Override
   public String toString() {
     RecordKindLabels nouns = RecordKindLabels.forRecordKind(kind);
-    return farm == null ? nouns.allFarmsOrTablesLabel() : nouns.containerNoun() + " " + farm;
+    return farm == null ? nouns.phraseForAllFarmsOrTables() : nouns.containerNoun() + " " + farm;
   }
 
   public ObjectNode buildRequest(String commandName) {
@@ -61,7 +61,7 @@ public final class RecordKindAndFarmArguments {
                   + " "
                   + kind
                   + " applies to "
-                  + RecordKindLabels.forRecordKind(kind).allFarmsOrTablesLabel()
+                  + RecordKindLabels.forRecordKind(kind).phraseForAllFarmsOrTables()
                   + " and takes no name");
     }
     ObjectNode request = CliContext.newRequest(commandName).put("kind", kind);

@@ -31,7 +31,7 @@ public final class ScopeArgument {
         words.size() == 2 && words.get(0).equals("table") && !kind.equals(RecordKindArgument.HTTP);
     if ((words.size() > 1 && !legacyForm)
         || kind.equals(RecordKindArgument.KindOrAllArgument.ALL)
-        || kind.equals(RecordKindArgument.KindOrModeArgument.MODE)) {
+        || kind.equals(RecordKindArgument.KindOrModeKeywordArgument.MODE)) {
       throw new ControlException(
           ExitCode.USAGE,
           "usage",

@@ -74,7 +74,7 @@ public final class CliContext {
     this.terminal = terminal;
   }
 
-  public boolean isJson() {
+  public boolean isJsonOutput() {
     return format == Format.JSON;
   }
 
@@ -82,7 +82,7 @@ public final class CliContext {
    * Returns whether the output is text on a terminal, which a person rather than a script reads.
    */
   public boolean isInteractive() {
-    return terminal.stdoutIsTerminal() && !isJson();
+    return terminal.stdoutIsTerminal() && !isJsonOutput();
   }
 
   public PrintStream err() {
@@ -185,7 +185,7 @@ public final class CliContext {
    * @return the exit code of the response
    */
   public int printResponse(DaemonResponse response, Function<JsonNode, String> renderer) {
-    if (isJson()) {
+    if (isJsonOutput()) {
       printJson(response.result());
     } else {
       printUtf8(renderer.apply(response.result()));
@@ -220,7 +220,7 @@ public final class CliContext {
    * Prints {@code terminalText} on a terminal. Otherwise prints the wording of the legacy C++
    * ssyncdctl, which existing scripts expect.
    */
-  public void printTerminalOrLegacyText(String legacyText, String terminalText) {
+  public void printTextForScriptOrTerminal(String legacyText, String terminalText) {
     if (isInteractive()) {
       printUtf8(terminalText + "\n");
     } else {
@@ -260,12 +260,12 @@ public final class CliContext {
 
   /** Prints a failure on standard error and, in the JSON format, on standard output too. */
   public void printError(ControlException failure) {
-    if (isJson()) {
+    if (isJsonOutput()) {
       printJson(
           JsonNodeFactory.instance
               .objectNode()
               .put("version", 1)
-              .put("error", failure.code())
+              .put("error", failure.errorCode())
               .put("text", failure.getMessage()));
     }
     // Escape control characters in the error message before printing it. The message may quote

@@ -74,12 +74,13 @@ public final class ControlClient {
       @Nullable Path body,
       ItemListener items)
       throws ControlException {
-    DaemonStartupWait starting = new DaemonStartupWait(DaemonStartupWait.MAX_STARTUP_TIME);
+    DaemonStartupWaiter starting = new DaemonStartupWaiter(DaemonStartupWaiter.MAX_STARTUP_TIME);
     while (true) {
       try {
         return sendRequestOnce(socket, request, idleTimeout, body, items);
       } catch (ControlException e) {
-        if (!e.code().equals(ControlException.NOT_RUNNING) || !starting.sleepIfDaemonIsStarting()) {
+        if (!e.errorCode().equals(ControlException.NOT_RUNNING)
+            || !starting.sleepIfDaemonIsStarting()) {
           throw e;
         }
       }

@@ -24,7 +24,7 @@ public final class ControlException extends Exception {
   }
 
   /** Returns the machine-readable error code for the JSON output. */
-  public String code() {
+  public String errorCode() {
     return code;
   }
 }

@@ -59,7 +59,7 @@ public final class DrainCommand extends BaseCommand {
     DaemonResponse response = context.sendRequestAndShowProgress(request, "draining");
     HandoverResponse handover = new HandoverResponse(response.result());
     DaemonExitWaiter.awaitExit(context, handover);
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJson(response.result());
     } else if (handover.hasSuccessorName()) {
       context.printUtf8(

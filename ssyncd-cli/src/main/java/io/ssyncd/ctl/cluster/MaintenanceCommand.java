@@ -78,7 +78,7 @@ public final class MaintenanceCommand extends BaseCommand {
     DaemonResponse response = context.sendRequestAndShowProgress(request, "handing over");
     HandoverResponse handover = new HandoverResponse(response.result());
     String successor = handover.successorName();
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJson(response.result());
     } else if (to == TargetState.OFF) {
       context.printUtf8("Maintenance mode is off. This member can serve clients again.\n");

@@ -25,7 +25,7 @@ public final class MemberCommand extends BaseCommand {
       CliContext context, ObjectNode request, String successMessage) throws ControlException {
     DaemonResponse response =
         context.sendRequestAndShowProgress(request, "changing the membership");
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     } else {
       context.printUtf8(successMessage + "\n");

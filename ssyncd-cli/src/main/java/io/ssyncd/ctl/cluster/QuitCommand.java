@@ -23,7 +23,7 @@ public final class QuitCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = context.sendRequest(CliContext.newRequest("quit"));
     DaemonExitWaiter.awaitExit(context, new HandoverResponse(response.result()));
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     }
     return response.exitCode();

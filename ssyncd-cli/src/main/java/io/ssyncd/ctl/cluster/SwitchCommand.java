@@ -79,7 +79,7 @@ public final class SwitchCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     if (!legacyArguments.isEmpty()) {
-      validateLegacyArguments();
+      validateAddressAndPortArguments();
       context
           .err()
           .println(
@@ -94,7 +94,7 @@ public final class SwitchCommand extends BaseCommand {
                 .put("timeoutSeconds", timeout.toSeconds()),
             "switching");
     HandoverResponse handover = new HandoverResponse(response.result());
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     }
     if (handover.wouldBeRefusedWithoutForce()) {
@@ -109,7 +109,7 @@ public final class SwitchCommand extends BaseCommand {
     return response.exitCode();
   }
 
-  private void validateLegacyArguments() {
+  private void validateAddressAndPortArguments() {
     boolean master = to == TargetRole.MASTER;
     boolean known =
         master

@@ -59,7 +59,8 @@ public final class ClearCommand extends BaseCommand {
     Optional<String> name = ScopeArgument.parseFarmTableOrMapName(scope, kind);
     RecordKindLabels labels = RecordKindLabels.forRecordKind(kind);
     String scopeLabel =
-        name.map(one -> labels.containerNoun() + " " + one).orElse(labels.allFarmsOrTablesLabel());
+        name.map(one -> labels.containerNoun() + " " + one)
+            .orElse(labels.phraseForAllFarmsOrTables());
     String selection = "the " + labels.recordsNoun() + " of " + scopeLabel;
     if (!yes
         && !context.confirm(
@@ -69,7 +70,7 @@ public final class ClearCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("clear").put("kind", kind);
     name.ifPresent(n -> request.put("scope", n));
     DaemonResponse response = context.sendRequest(request);
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     } else {
       context.err().println("Cleared " + selection + ".");

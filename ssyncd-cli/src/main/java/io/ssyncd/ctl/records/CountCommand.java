@@ -50,10 +50,10 @@ public final class CountCommand extends BaseCommand {
     Optional<String> name = ScopeArgument.parseFarmTableOrMapName(scope, kind);
     name.ifPresent(one -> request.put("scope", one));
     ItemPrinter plain =
-        context.isJson()
+        context.isJsonOutput()
             ? new ItemPrinter.Json(context)
             : LegacyItemPrinter.forCountCommand(context);
-    ItemPrinter printer = EmptyResultNotice.withNoticeOnEmptyListing(context, kind, name, plain);
+    ItemPrinter printer = EmptyResultNotice.wrapToReportEmptyListing(context, kind, name, plain);
     DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
     return response.exitCode();

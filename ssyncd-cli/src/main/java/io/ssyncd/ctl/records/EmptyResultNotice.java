@@ -33,7 +33,7 @@ final class EmptyResultNotice implements ItemPrinter {
    *
    * @param scope the farm, table or map that the command names, if any
    */
-  static ItemPrinter withNoticeOnEmptyListing(
+  static ItemPrinter wrapToReportEmptyListing(
       CliContext context, String kind, Optional<String> scope, ItemPrinter out) {
     RecordKindLabels labels = RecordKindLabels.forRecordKind(kind);
     boolean map = kind.equals(RecordKindArgument.NFT) && scope.isPresent();

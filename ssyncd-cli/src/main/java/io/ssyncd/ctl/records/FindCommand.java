@@ -53,7 +53,7 @@ public final class FindCommand extends BaseCommand {
     filterOptions.addToRequest(request);
     DaemonResponse response = context.sendLongRunningRequest(request, "reading the Raft log");
     context.warnIfSecretSessionKeysSkipped(response.result());
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJson(response.result());
     } else if (response.exitCode() == ExitCode.NOT_FOUND) {
       context.err().println("ssyncdctl: No record matches that key or address.");
@@ -89,7 +89,10 @@ public final class FindCommand extends BaseCommand {
           + " (the oldest entry in the Raft log)";
     }
     String description =
-        "assigned at log index " + since.logIndex() + ", " + TimeText.formatTimestamp(since.time());
+        "assigned at log index "
+            + since.logIndex()
+            + ", "
+            + TimeText.formatTimestamp(since.logEntryTime());
     if (!since.isKnownToHaveAssignedBackend()) {
       description +=
           "; first assigned possibly before index "
@@ -103,6 +106,6 @@ public final class FindCommand extends BaseCommand {
             + "; last updated at index "
             + latest.logIndex()
             + ", "
-            + TimeText.formatTimestamp(latest.time());
+            + TimeText.formatTimestamp(latest.logEntryTime());
   }
 }

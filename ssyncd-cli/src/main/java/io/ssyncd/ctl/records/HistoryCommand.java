@@ -64,7 +64,7 @@ public final class HistoryCommand extends BaseCommand {
     recordFilter.addToRequest(request);
     DaemonResponse response = context.sendLongRunningRequest(request, "reading the Raft log");
     context.warnIfSecretSessionKeysSkipped(response.result());
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJson(response.result());
     } else if (response.exitCode() == ExitCode.NOT_FOUND) {
       context
@@ -106,7 +106,7 @@ public final class HistoryCommand extends BaseCommand {
       }
       if (record.changes().isEmpty()) {
         out.append("  The record has not changed since the oldest entry in the Raft log.\n");
-      } else if (!record.stillExists()) {
+      } else if (!record.isStillInReplicatedState()) {
         out.append("  The record no longer exists.\n");
       }
     }

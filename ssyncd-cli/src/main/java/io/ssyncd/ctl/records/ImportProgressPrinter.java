@@ -103,7 +103,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
       context.err().print(ERASE_LINE);
       context.err().flush();
     }
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJson(report);
     } else {
       formatReport(new ImportResponse(report)).forEach(line -> context.printUtf8(line + "\n"));
@@ -115,13 +115,13 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
     return "%s: %d sessions, %d recent entries, %s, %d s"
         .formatted(
             report.isConnectedToLegacyMaster() ? "connected" : "not connected",
-            countRecordsOfKind(report, "http"),
-            countRecordsOfKind(report, "recent"),
-            report.hasReceivedAllRecords() ? "up to date" : "receiving existing records",
+            sumRecordCountsOfKind(report, "http"),
+            sumRecordCountsOfKind(report, "recent"),
+            report.isInitialTransferComplete() ? "up to date" : "receiving existing records",
             report.elapsedSeconds());
   }
 
-  private static long countRecordsOfKind(ImportResponse report, String kind) {
+  private static long sumRecordCountsOfKind(ImportResponse report, String kind) {
     long count = 0;
     for (RecordCountItem scope : report.recordCountsPerFarmOrTable()) {
       count += scope.recordKind().equals(kind) ? scope.recordCount() : 0;
@@ -136,11 +136,13 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
         "legacy master %s: %s, %d s, %s"
             .formatted(
                 TerminalEscaper.escape(report.legacyMasterAddress()),
-                formatConnectionCount(report.legacyMasterConnectionCount()),
+                formatConnectionCount(report.countOfConnectionsToLegacyMaster()),
                 report.elapsedSeconds(),
-                report.hasReceivedAllRecords() ? "all records received" : "transfer INCOMPLETE"));
+                report.isInitialTransferComplete()
+                    ? "all records received"
+                    : "transfer INCOMPLETE"));
     for (String kind : List.of("http", "recent")) {
-      MessageOutcomeCounts counts = report.messageCountsForRecordKind(kind);
+      MessageOutcomeCounts counts = report.messageOutcomeCountsForRecordKind(kind);
       lines.add(
           "%s: %d messages: %d added, %d updated, %d unchanged, %d skipped refreshes, %d outdated, %d expired"
               .formatted(
@@ -148,10 +150,10 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
                   counts.legacyMasterMessageCount(),
                   counts.addedRecordCount(),
                   counts.updatedRecordCount(),
-                  counts.unchangedRecordCount(),
+                  counts.alreadyUpToDateRecordCount(),
                   counts.skippedTimestampUpdateCount(),
                   counts.skippedOlderRecordCount(),
-                  counts.expiredRecordCount()));
+                  counts.expiredOnArrivalRecordCount()));
       lines.add(
           "  deletions: %d applied, %d pending, %d not applied"
               .formatted(
@@ -171,7 +173,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
                   TerminalEscaper.escape(scope.farmOrTableName()),
                   scope.recordCount()));
     }
-    report.notes().forEach(note -> lines.add("note: " + TerminalEscaper.escape(note)));
+    report.notesForOperator().forEach(note -> lines.add("note: " + TerminalEscaper.escape(note)));
     return lines;
   }
 

@@ -26,7 +26,7 @@ final class LegacyItemPrinter implements ItemPrinter {
   }
 
   static ItemPrinter forCountCommand(CliContext context) {
-    return new LegacyItemPrinter(context, LegacyListingWriter::writeCount);
+    return new LegacyItemPrinter(context, LegacyListingWriter::writeRecordCount);
   }
 
   @Override
@@ -39,12 +39,12 @@ final class LegacyItemPrinter implements ItemPrinter {
     if (!listing.isEmpty()) {
       context.printLatin1("\n");
     }
-    if (listing.hiddenKeyCount() > 0) {
+    if (listing.hiddenSecretKeyCount() > 0) {
       context
           .err()
           .println(
               "ssyncdctl: "
-                  + listing.hiddenKeyCount()
+                  + listing.hiddenSecretKeyCount()
                   + " session keys are hidden, because their services use BASIC authentication or"
                   + " are missing from this host's pound.cfg. Root and the group in control.secrets"
                   + " can show them with --reveal.");

@@ -130,16 +130,16 @@ public final class PurgeCommand extends BaseCommand {
     StringBuilder out = new StringBuilder(dry ? "would purge " : "purged ");
     out.append(formatRecordCounts(result)).append('\n');
     ErasureProgress members = result.diskErasureProgress();
-    appendNameList(out, members.finishedMembers(), "Erased from disk on: ");
-    appendNameList(
+    appendLabelAndNamesIfAny(out, members.membersFinishedErasing(), "Erased from disk on: ");
+    appendLabelAndNamesIfAny(
         out,
-        members.pendingMembers(),
+        members.membersNotFinishedErasing(),
         "NOT YET erased from disk on these members (rerun purge to check again): ");
-    appendNameList(
+    appendLabelAndNamesIfAny(
         out,
         members.unreachableMembers(),
         "NOT ERASED on these unreachable members (purge again when they return): ");
-    appendNameList(
+    appendLabelAndNamesIfAny(
         out,
         result.kernelTablesAndMapsNotPurged(),
         "NOT REMOVED from these local tables, so the records will be replicated again: ");
@@ -160,7 +160,8 @@ public final class PurgeCommand extends BaseCommand {
     return sum + (sum == 1 ? " record" : " records") + countsByScope;
   }
 
-  private static void appendNameList(StringBuilder out, List<String> names, String label) {
+  private static void appendLabelAndNamesIfAny(
+      StringBuilder out, List<String> names, String label) {
     if (!names.isEmpty()) {
       StringBuilder list = new StringBuilder();
       for (String name : names) {

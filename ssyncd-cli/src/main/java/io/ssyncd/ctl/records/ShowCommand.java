@@ -47,12 +47,12 @@ public final class ShowCommand extends BaseCommand {
   @Parameters(
       index = "0",
       paramLabel = "http|recent|nft|mode",
-      converter = RecordKindArgument.KindOrModeArgument.class,
-      completionCandidates = RecordKindArgument.KindOrModeArgument.class,
+      converter = RecordKindArgument.KindOrModeKeywordArgument.class,
+      completionCandidates = RecordKindArgument.KindOrModeKeywordArgument.class,
       description =
           "The record kind to list. With the argument mode, the command prints this member's role"
               + " instead: master or backup.")
-  private String kindOrMode = RecordKindArgument.KindOrModeArgument.MODE;
+  private String kindOrMode = RecordKindArgument.KindOrModeKeywordArgument.MODE;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
   private List<String> scope = List.of();
@@ -67,9 +67,9 @@ public final class ShowCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     Optional<String> name = ScopeArgument.parseFarmTableOrMapName(scope, kindOrMode);
-    if (kindOrMode.equals(RecordKindArgument.KindOrModeArgument.MODE)) {
+    if (kindOrMode.equals(RecordKindArgument.KindOrModeKeywordArgument.MODE)) {
       DaemonResponse response = context.sendRequest(CliContext.newRequest("mode"));
-      if (context.isJson()) {
+      if (context.isJsonOutput()) {
         context.printJsonWithFormatVersion(response.result());
       } else {
         context.printInLegacyFormat(
@@ -83,11 +83,11 @@ public final class ShowCommand extends BaseCommand {
     }
     name.ifPresent(one -> request.put("scope", one));
     ItemPrinter plain =
-        context.isJson()
+        context.isJsonOutput()
             ? new ItemPrinter.Json(context)
             : LegacyItemPrinter.forShowCommand(context);
     ItemPrinter printer =
-        EmptyResultNotice.withNoticeOnEmptyListing(context, kindOrMode, name, plain);
+        EmptyResultNotice.wrapToReportEmptyListing(context, kindOrMode, name, plain);
     DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
     return response.exitCode();

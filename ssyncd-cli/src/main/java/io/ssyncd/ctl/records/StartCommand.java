@@ -36,18 +36,18 @@ public final class StartCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = sendStartRequest(context);
     boolean wasStopped = new StartStopResponse(response.result()).wasReplicationOffBeforeRequest();
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     } else {
       boolean already = !wasStopped && !feed.isPoundFarm();
-      context.printTerminalOrLegacyText(
-          formatLegacyStartMessage(wasStopped),
+      context.printTextForScriptOrTerminal(
+          formatStartMessageLikeLegacyTool(wasStopped),
           (already ? "Already replicating " : "Started replicating ") + feed + ".");
     }
     return response.exitCode();
   }
 
-  private String formatLegacyStartMessage(boolean wasStopped) {
+  private String formatStartMessageLikeLegacyTool(boolean wasStopped) {
     if (feed.isPoundFarm()) {
       return (wasStopped ? "starting http sync service\n" : "") + "http farm added";
     }
@@ -63,9 +63,9 @@ public final class StartCommand extends BaseCommand {
       return context.sendRequest(feed.buildRequest("start"));
     } catch (ControlException e) {
       if (feed.isPoundFarm()
-          && !context.isJson()
+          && !context.isJsonOutput()
           && !context.isInteractive()
-          && e.code().equals(ControlException.REFUSED)) {
+          && e.errorCode().equals(ControlException.REFUSED)) {
         context.printInLegacyFormat("error adding http farm listener");
       }
       throw e;

@@ -34,14 +34,14 @@ public final class StopCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = context.sendRequest(feed.buildRequest("stop"));
     boolean wasStopped = new StartStopResponse(response.result()).wasReplicationOffBeforeRequest();
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     } else if (wasStopped) {
-      context.printTerminalOrLegacyText(
+      context.printTextForScriptOrTerminal(
           feed.recordKind() + " sync service not running\n",
           "Replication of " + feed + " was already stopped.");
     } else {
-      context.printTerminalOrLegacyText(
+      context.printTextForScriptOrTerminal(
           feed.isPoundFarm()
               ? "http farm removed"
               : "stopping " + feed.recordKind() + " sync service\n",

@@ -104,7 +104,7 @@ public final class WatchCommand extends BaseCommand {
   }
 
   private static void printRecordChange(CliContext context, ObjectNode item) {
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(item);
     } else {
       context.printUtf8(formatRecordChange(new RecordChangeView(item)) + "\n");

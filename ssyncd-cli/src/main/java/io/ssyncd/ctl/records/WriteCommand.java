@@ -89,7 +89,7 @@ public final class WriteCommand extends BaseCommand {
         .ifPresent(name -> request.put("scope", name));
     request.put("dryRun", dryRun).put("lastKnown", lastKnown).put("force", force);
     DaemonResponse response = context.sendLongRunningRequest(request, "writing");
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJson(response.result());
     } else {
       WriteReportPrinter.print(response, kinds, context);

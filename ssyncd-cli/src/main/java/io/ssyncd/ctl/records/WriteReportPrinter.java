@@ -83,7 +83,7 @@ final class WriteReportPrinter {
     if (!report.writeOutcome().equals("partial")) {
       return false;
     }
-    if (hasError(report, kind)) {
+    if (hasErrorAffectingRecordKind(report, kind)) {
       return false;
     }
     for (ScopeReportView scope : report.writeReportsPerFarmOrTable()) {
@@ -100,7 +100,7 @@ final class WriteReportPrinter {
    * Returns whether the write report contains an error that affects the given record kind. An error
    * that names no record kind affects all kinds. ssyncd 1.0.0 never names the kind in an error.
    */
-  private static boolean hasError(WriteResponse report, String kind) {
+  private static boolean hasErrorAffectingRecordKind(WriteResponse report, String kind) {
     long attributed = 0;
     for (long count : report.errorCountsByRecordKind().values()) {
       attributed += count;
@@ -153,12 +153,12 @@ final class WriteReportPrinter {
             (expired ? "  skipped, " : "  refused, ") + reason.getKey() + ": " + reason.getValue());
       }
       scope
-          .refusedOrMismatchedRecordExamples()
+          .examplesOfRefusedOrMismatchedRecords()
           .forEach(e -> lines.add("  " + TerminalEscaper.escape(e)));
       appendPlannedChanges(scope, lines);
-      scope.notes().forEach(n -> lines.add("  note: " + TerminalEscaper.escape(n)));
+      scope.notesForOperator().forEach(n -> lines.add("  note: " + TerminalEscaper.escape(n)));
     }
-    report.notes().forEach(n -> lines.add("note: " + TerminalEscaper.escape(n)));
+    report.notesForOperator().forEach(n -> lines.add("note: " + TerminalEscaper.escape(n)));
     report.errors().forEach(e -> lines.add("error: " + TerminalEscaper.escape(e)));
     return lines;
   }

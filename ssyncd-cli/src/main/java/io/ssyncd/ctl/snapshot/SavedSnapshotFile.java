@@ -68,7 +68,7 @@ final class SavedSnapshotFile {
   }
 
   /** Summarizes a saved snapshot: the record counts, the cluster name and the log index. */
-  static String describe(SnapshotResponse saved) {
+  static String summarizeSnapshot(SnapshotResponse saved) {
     StringBuilder others = new StringBuilder();
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll() && saved.hasRecordCountForKind(kind.word())) {

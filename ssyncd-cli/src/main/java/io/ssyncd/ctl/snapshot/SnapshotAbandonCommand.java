@@ -29,7 +29,7 @@ final class SnapshotAbandonCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = context.sendRequest(CliContext.newRequest("snapshot-abandon"));
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     } else if (!new SnapshotResponse(response.result()).wasPartialRestoreDataDiscarded()) {
       context.err().println("There is no unfinished restore to discard.");

@@ -67,7 +67,7 @@ final class SnapshotRestoreCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("snapshot-restore").put("otherCluster", force);
     DaemonResponse response =
         context.upload(request, file, "restoring " + saved.records() + " records");
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJson(response.result());
     } else {
       SnapshotResponse restored = new SnapshotResponse(response.result());
@@ -75,7 +75,7 @@ final class SnapshotRestoreCommand extends BaseCommand {
           .err()
           .println(
               "restored "
-                  + SavedSnapshotFile.describe(restored)
+                  + SavedSnapshotFile.summarizeSnapshot(restored)
                   + "; records kept because they are newer than the file: "
                   + restored.countOfRecordsNewerThanSnapshot());
     }

@@ -79,14 +79,14 @@ final class SnapshotSaveCommand extends BaseCommand {
           StandardCopyOption.ATOMIC_MOVE,
           StandardCopyOption.REPLACE_EXISTING);
       fsyncDirectory(Objects.requireNonNull(target.getParent()));
-      if (context.isJson()) {
+      if (context.isJsonOutput()) {
         context.printJson(response.result());
       } else {
         context
             .err()
             .println(
                 "saved "
-                    + SavedSnapshotFile.describe(new SnapshotResponse(response.result()))
+                    + SavedSnapshotFile.summarizeSnapshot(new SnapshotResponse(response.result()))
                     + " to "
                     + file);
       }

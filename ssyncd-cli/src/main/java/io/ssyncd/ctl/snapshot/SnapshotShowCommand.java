@@ -80,7 +80,7 @@ final class SnapshotShowCommand extends BaseCommand {
     for (FarmOrTableRecordCount each : saved.recordCountsPerFarmOrTable()) {
       grid.addRow(each.recordKind(), each.farmOrTableName(), each.recordCount());
     }
-    return SavedSnapshotFile.describe(saved)
+    return SavedSnapshotFile.summarizeSnapshot(saved)
         + ", saved by "
         + TerminalEscaper.escape(saved.memberName())
         + " at "

@@ -51,9 +51,9 @@ public final class DigestCommand extends BaseCommand {
     out.append("Comparison at log index ").append(report.comparedAtLogIndex()).append(": ");
     out.append(TerminalEscaper.escape(report.overallComparisonResult())).append("\n\n");
     appendLine(out, "KIND", FarmAndTableStatusText.HEADING, "RECORDS", "DIGEST", "RESULT");
-    appendDigestComparisonRow(out, "all", "", report.memberDigests());
+    appendRowComparingMemberDigests(out, "all", "", report.memberDigests());
     for (FarmOrTableDigests scope : report.digestsPerFarmOrTable()) {
-      appendDigestComparisonRow(
+      appendRowComparingMemberDigests(
           out,
           scope.recordKind(),
           TerminalEscaper.escape(scope.farmOrTableName()),
@@ -66,12 +66,12 @@ public final class DigestCommand extends BaseCommand {
    * Appends one row of the digest comparison table. The row shows the record count and digest on
    * which most members agree. It then lists the members, grouped by comparison result.
    */
-  private static void appendDigestComparisonRow(
+  private static void appendRowComparingMemberDigests(
       StringBuilder out, String kind, String farmOrTableName, List<MemberDigest> members) {
     MemberDigest agreeingMember = null;
     Map<String, List<String>> byResult = new LinkedHashMap<>();
     for (MemberDigest member : members) {
-      String result = member.comparisonResult();
+      String result = member.digestComparisonResult();
       agreeingMember = agreeingMember == null && result.equals("equal") ? member : agreeingMember;
       byResult
           .computeIfAbsent(result, unused -> new ArrayList<>())
@@ -95,7 +95,7 @@ public final class DigestCommand extends BaseCommand {
   }
 
   private static boolean hasDifferentDigest(MemberDigest member) {
-    return member.comparisonResult().equals("differs");
+    return member.digestComparisonResult().equals("differs");
   }
 
   private static String formatMemberDigest(MemberDigest member) {

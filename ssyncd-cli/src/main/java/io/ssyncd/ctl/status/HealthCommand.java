@@ -36,7 +36,7 @@ public final class HealthCommand extends BaseCommand {
           response.exitCode() < LABELS_BY_EXIT_CODE.length
               ? LABELS_BY_EXIT_CODE[response.exitCode()]
               : "unknown";
-      if (context.isJson()) {
+      if (context.isJsonOutput()) {
         ObjectNode health = JsonNodeFactory.instance.objectNode();
         health.put("version", 1).put("health", word);
         health.set("warnings", new ClusterView(response.result()).warningsJson());
@@ -48,9 +48,9 @@ public final class HealthCommand extends BaseCommand {
     } catch (ControlException e) {
       int exit = StatusCommand.exitCodeFor(e);
       String word = exit == ExitCode.NOT_RUNNING ? "not-running" : "unknown";
-      if (context.isJson()) {
+      if (context.isJsonOutput()) {
         ObjectNode health = JsonNodeFactory.instance.objectNode();
-        health.put("version", 1).put("health", word).put("error", e.code());
+        health.put("version", 1).put("health", word).put("error", e.errorCode());
         health.putArray("warnings");
         context.printJson(health);
       } else {

@@ -7,7 +7,7 @@ import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.DaemonResponse;
-import io.ssyncd.ctl.client.DaemonStartupWait;
+import io.ssyncd.ctl.client.DaemonStartupWaiter;
 import io.ssyncd.ctl.view.StatusText;
 import io.ssyncd.ctl.view.Verbosity;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -73,8 +73,8 @@ public final class StatusCommand extends BaseCommand {
    * daemon may not have contacted the other members yet.
    */
   static DaemonResponse fetchStatus(CliContext context) throws ControlException {
-    DaemonStartupWait starting = new DaemonStartupWait(STARTUP_QUORUM_WAIT);
-    ObjectNode request = CliContext.newRequest("status").put("details", !context.isJson());
+    DaemonStartupWaiter starting = new DaemonStartupWaiter(STARTUP_QUORUM_WAIT);
+    ObjectNode request = CliContext.newRequest("status").put("details", !context.isJsonOutput());
     DaemonResponse response = context.sendRequest(request);
     while (lacksQuorum(response) && starting.sleepIfDaemonIsStarting()) {
       response = context.sendRequest(request);
@@ -88,9 +88,9 @@ public final class StatusCommand extends BaseCommand {
   }
 
   private static int reportFailure(CliContext context, ControlException e) {
-    if (context.isJson()) {
+    if (context.isJsonOutput()) {
       context.printJson(
-          JsonNodeFactory.instance.objectNode().put("version", 1).put("error", e.code()));
+          JsonNodeFactory.instance.objectNode().put("version", 1).put("error", e.errorCode()));
     } else {
       context.err().println("ssyncdctl: " + e.getMessage());
     }

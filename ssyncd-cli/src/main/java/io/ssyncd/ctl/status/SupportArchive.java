@@ -57,7 +57,7 @@ final class SupportArchive implements AutoCloseable {
   }
 
   /** Returns the error message of each entry that could not be collected, keyed by entry name. */
-  Map<String, String> failedEntries() {
+  Map<String, String> collectionErrorsByArchiveEntry() {
     return missing;
   }
 

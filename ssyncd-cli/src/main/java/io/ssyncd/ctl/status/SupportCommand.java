@@ -67,8 +67,8 @@ public final class SupportCommand extends BaseCommand {
    * Matches replicated records and hook program output in log lines written by ssyncd 1.0.0. This
    * text is sensitive and is removed from the support archive.
    *
-   * <p>Later versions tag sensitive text with {@link Redaction#markPrivate} instead. The pattern is
-   * still needed, because 1.0.0 lines remain in the log after an upgrade.
+   * <p>Later versions tag sensitive text with {@link Redaction#markAsPossiblyIdentifyingClient}
+   * instead. The pattern is still needed, because 1.0.0 lines remain in the log after an upgrade.
    */
   private static final Pattern SENSITIVE_LOG_TEXT_1_0 =
       Pattern.compile("(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: ).*");
@@ -128,7 +128,7 @@ public final class SupportCommand extends BaseCommand {
           () -> new Version().getVersion()[0] + "\n" + HostDiagnostics.readSoftwareVersions());
       archive.add("kernel.txt", HostDiagnostics::readKernelSettings);
       archive.add("units.txt", SupportCommand::collectSystemdUnits);
-      archive.failedEntries().forEach(result.putObject("missing")::put);
+      archive.collectionErrorsByArchiveEntry().forEach(result.putObject("missing")::put);
     } catch (FileAlreadyExistsException e) {
       throw new ControlException(
           ExitCode.CANNOT_CREATE, "cannot-create", target + " already exists.");
@@ -141,7 +141,8 @@ public final class SupportCommand extends BaseCommand {
     }
     return context.printResponse(
         new DaemonResponse(ExitCode.OK, result),
-        json -> SupportCommand.formatResult(new SupportArchiveResult(json)));
+        json ->
+            SupportCommand.formatArchivePathAndCollectionErrors(new SupportArchiveResult(json)));
   }
 
   /**
@@ -161,7 +162,7 @@ public final class SupportCommand extends BaseCommand {
     return Instant.now().truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:Z]", "");
   }
 
-  private static String formatResult(SupportArchiveResult result) {
+  private static String formatArchivePathAndCollectionErrors(SupportArchiveResult result) {
     StringBuilder out = new StringBuilder(result.archivePath() + "\n");
     result
         .collectionErrorsByArchiveEntry()

@@ -56,23 +56,26 @@ public final class TopCommand extends BaseCommand {
       throw usageError("--interval must be between 1s and 60s");
     }
     Terminal terminal = Terminal.current();
-    if (once || context.isJson() || !terminal.stdinIsTerminal() || !terminal.stdoutIsTerminal()) {
+    if (once
+        || context.isJsonOutput()
+        || !terminal.stdinIsTerminal()
+        || !terminal.stdoutIsTerminal()) {
       return printOnce(context);
     }
     return terminal.supportsCursorMovement() ? runFullScreen(context) : printRepeatedly(context);
   }
 
-  private DaemonResponse fetchSample(CliContext context) throws ControlException {
+  private DaemonResponse fetchCurrentStatistics(CliContext context) throws ControlException {
     return context.sendRequest(CliContext.newRequest("top"));
   }
 
   private Integer printOnce(CliContext context) throws ControlException, InterruptedException {
-    DaemonResponse before = fetchSample(context);
+    DaemonResponse before = fetchCurrentStatistics(context);
     Thread.sleep(interval.toMillis());
-    DaemonResponse after = fetchSample(context);
+    DaemonResponse after = fetchCurrentStatistics(context);
     ReplicationRates rates =
-        ReplicationRates.computeFromSamples(toTopResponse(before), toTopResponse(after));
-    if (context.isJson()) {
+        ReplicationRates.betweenTopResponses(toTopResponse(before), toTopResponse(after));
+    if (context.isJsonOutput()) {
       ObjectNode document = after.result();
       ObjectNode node = document.putObject("rates");
       node.put("intervalMs", rates.interval().toMillis());
@@ -92,12 +95,12 @@ public final class TopCommand extends BaseCommand {
    */
   private Integer printRepeatedly(CliContext context)
       throws ControlException, InterruptedException {
-    DaemonResponse before = fetchSample(context);
+    DaemonResponse before = fetchCurrentStatistics(context);
     while (true) {
       Thread.sleep(interval.toMillis());
-      DaemonResponse after = fetchSample(context);
+      DaemonResponse after = fetchCurrentStatistics(context);
       ReplicationRates rates =
-          ReplicationRates.computeFromSamples(toTopResponse(before), toTopResponse(after));
+          ReplicationRates.betweenTopResponses(toTopResponse(before), toTopResponse(after));
       context.printUtf8(
           TopScreenFormatter.format(toTopResponse(after), rates, UNLIMITED_LINES) + "\n");
       context.flush();
@@ -107,17 +110,17 @@ public final class TopCommand extends BaseCommand {
 
   private Integer runFullScreen(CliContext context) throws ControlException, InterruptedException {
     try (FullScreenTerminal screen = FullScreenTerminal.open(System.out, System.in)) {
-      DaemonResponse before = fetchSample(context);
+      DaemonResponse before = fetchCurrentStatistics(context);
       ReplicationRates rates =
-          ReplicationRates.computeFromSamples(toTopResponse(before), toTopResponse(before));
+          ReplicationRates.betweenTopResponses(toTopResponse(before), toTopResponse(before));
       while (true) {
         int lines = screen.heightInLines();
         screen.draw(TopScreenFormatter.format(toTopResponse(before), rates, lines), lines);
         if (screen.awaitQuitKey(interval.toMillis())) {
           return before.exitCode();
         }
-        DaemonResponse after = fetchSample(context);
-        rates = ReplicationRates.computeFromSamples(toTopResponse(before), toTopResponse(after));
+        DaemonResponse after = fetchCurrentStatistics(context);
+        rates = ReplicationRates.betweenTopResponses(toTopResponse(before), toTopResponse(after));
         before = after;
       }
     } catch (IOException e) {

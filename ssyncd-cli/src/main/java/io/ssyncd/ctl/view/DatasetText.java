@@ -32,7 +32,7 @@ public final class DatasetText {
           WordWrapper.wrap(
               "",
               "  ",
-              formatWhereDatasetIsWritable(dataset) + formatNewestSnapshot(dataset.snapshots())));
+              formatNameAndWritableMember(dataset) + formatNewestSnapshot(dataset.snapshots())));
       if (!dataset.howDatasetBecameWritable().isEmpty()) {
         out.append(WordWrapper.wrap("  ", "  ", dataset.howDatasetBecameWritable()));
       }
@@ -44,7 +44,7 @@ public final class DatasetText {
           WordWrapper.wrap(
               "",
               "  ",
-              formatWhereDatasetIsWritable(dataset)
+              formatNameAndWritableMember(dataset)
                   + ". Move leadership to the host with the data. On that host, run:"));
       out.append(WordWrapper.wrap("  ", "  ", "ssyncdctl data start " + dataset.name()));
     }
@@ -63,7 +63,7 @@ public final class DatasetText {
     return out.toString();
   }
 
-  private static String formatWhereDatasetIsWritable(DatasetView dataset) {
+  private static String formatNameAndWritableMember(DatasetView dataset) {
     String name = dataset.name();
     if (!dataset.hasReplicationBeenStarted()) {
       return name + ": NOT STARTED";
@@ -97,7 +97,7 @@ public final class DatasetText {
       grid.addRow(
           copy.memberName(),
           copy.reachable() ? "yes" : "NO",
-          copy.state(),
+          copy.replicationState(),
           copy.snapshotName(),
           formatSnapshotAge(copy).orElse("-"),
           copy.bytesBehind());
@@ -106,17 +106,17 @@ public final class DatasetText {
   }
 
   private static Optional<String> formatSnapshotAge(DatasetReplica replica) {
-    return replica.hasSnapshotAge()
+    return replica.isSnapshotAgeKnown()
         ? Optional.of(TimeText.formatDuration(Duration.ofSeconds(replica.snapshotAgeSeconds())))
         : Optional.empty();
   }
 
   /** Returns a one-sentence summary of a dataset for {@code ssyncdctl status}. */
   static String formatSummary(DatasetView dataset) {
-    StringBuilder out = new StringBuilder(formatWhereDatasetIsWritable(dataset));
+    StringBuilder out = new StringBuilder(formatNameAndWritableMember(dataset));
     if (dataset.hasReplicationBeenStarted()) {
       for (DatasetReplica copy : dataset.replicas()) {
-        String state = copy.state();
+        String state = copy.replicationState();
         out.append("; ")
             .append(copy.memberName())
             .append(
@@ -147,7 +147,7 @@ public final class DatasetText {
     String actionLabel = result.isDryRun() ? "would destroy " : "destroyed ";
     StringBuilder out = new StringBuilder();
     result
-        .destroyedCopyNames()
+        .destroyedDatasetCopyNames()
         .forEach(name -> out.append(actionLabel).append(TerminalEscaper.escape(name)).append('\n'));
     return out.toString();
   }

@@ -22,7 +22,7 @@ public final class DiffText {
         diff.comparedAtLogIndex(),
         first,
         second,
-        diff.comparisonResult());
+        diff.overallComparisonResult());
     appendLine(out, "");
     appendLine(
         out,
@@ -40,7 +40,7 @@ public final class DiffText {
           TerminalEscaper.escape(scope.farmOrTableName()),
           scope.recordCountOnFirstMember(),
           scope.recordCountOnSecondMember(),
-          scope.comparisonResult());
+          scope.recordComparisonResult());
     }
     for (String rest : diff.nonRecordStateDifferences()) {
       appendLine(out, "%s", TerminalEscaper.escape(rest));
@@ -53,7 +53,7 @@ public final class DiffText {
       appendLine(out, "  %s: %s", first, formatRecordValue(one));
       appendLine(out, "  %s: %s", second, formatRecordValue(two));
     }
-    if (diff.hasUnlistedDifferingRecords()) {
+    if (diff.isListOfDifferingRecordsTruncated()) {
       appendLine(out, "");
       appendLine(out, "More records differ. Raise --limit to list them.");
     }
@@ -64,7 +64,7 @@ public final class DiffText {
     String scope =
         record.recordKind() + " " + TerminalEscaper.escape(record.farmOrTableName()) + ": ";
     if (!record.hasKey()) {
-      return scope + record.address();
+      return scope + record.backendOrClientAddress();
     }
     String name = record.hasAliasForHiddenKey() ? ", session " + record.keyAlias() : "";
     return scope
@@ -86,7 +86,7 @@ public final class DiffText {
     }
     if (record.hasPacketTimestamps()) {
       return "ttl "
-          + record.ttl()
+          + record.packetTtl()
           + ", "
           + record.packetTimestampsMs().size()
           + " hits, last seen "

@@ -82,7 +82,7 @@ public final class FarmAndTableStatusText {
       grid.addLine("and " + (rows.size() - maxRows) + " more; see ssyncdctl status --all");
     }
     out.append('\n').append(grid);
-    appendUnreplicatedSessionNotes();
+    appendSessionsNotAdoptedAtPromotion();
   }
 
   private static TextGrid buildSummaryTable(List<FarmOrTableRow> rows) {
@@ -91,11 +91,12 @@ public final class FarmAndTableStatusText {
             TextGrid.leftAlignedColumn(HEADING, 38),
             TextGrid.rightAlignedColumn("RECORDS", 10),
             TextGrid.leftAlignedColumn("ON THIS HOST", 30));
-    rows.forEach(row -> grid.addRow(row.name(), row.recordCount(), formatStatusOnThisHost(row)));
+    rows.forEach(
+        row -> grid.addRow(row.name(), row.recordCount(), formatLocalReplicationHealth(row)));
     return grid;
   }
 
-  private static String formatStatusOnThisHost(FarmOrTableRow row) {
+  private static String formatLocalReplicationHealth(FarmOrTableRow row) {
     if (row.source().isMissingFromResponse()) {
       return "";
     }
@@ -124,8 +125,8 @@ public final class FarmAndTableStatusText {
           row.name(),
           row.recordCount(),
           !hasSource ? "" : row.source().isPoundOrKernelReachable() ? "up" : "DOWN",
-          !hasSource ? "" : formatReplicationStateCell(row.source()),
-          !hasSource ? "" : row.localWriteStatus().state(),
+          !hasSource ? "" : formatWhetherLocalChangesReplicate(row.source()),
+          !hasSource ? "" : row.localWriteStatus().writeState(),
           hasSource ? MembersText.numberOrDash(row.source().observedChangeCount()) : "",
           hasSource ? TimeText.formatAgo(row.localWriteStatus().lastWriteTime(), now) : "");
     }
@@ -148,11 +149,11 @@ public final class FarmAndTableStatusText {
   static String formatFarmOrTableName(ScopeView statusEntry) {
     String kind = statusEntry.recordKind();
     return isEntryForAllTablesOrMaps(statusEntry)
-        ? kind + " (" + RecordKindLabels.forRecordKind(kind).allFarmsOrTablesLabel() + ")"
+        ? kind + " (" + RecordKindLabels.forRecordKind(kind).phraseForAllFarmsOrTables() + ")"
         : ReplicationRates.formatKindAndFarmOrTableName(statusEntry);
   }
 
-  private static String formatReplicationStateCell(IngestStatusView source) {
+  private static String formatWhetherLocalChangesReplicate(IngestStatusView source) {
     if (source.isReplicatingLocalChanges()) {
       return "yes";
     }
@@ -161,7 +162,7 @@ public final class FarmAndTableStatusText {
 
   private List<FarmOrTableRow> buildRows() {
     Map<String, Long> unlistedCounts = new TreeMap<>();
-    Map<String, Map<String, Long>> sessions = status.recordCounts();
+    Map<String, Map<String, Long>> sessions = status.recordCountsByKindThenFarmOrTable();
     for (Map.Entry<String, Map<String, Long>> kind : sessions.entrySet()) {
       for (Map.Entry<String, Long> scope : kind.getValue().entrySet()) {
         unlistedCounts.put(kind.getKey() + " " + scope.getKey(), scope.getValue());
@@ -184,7 +185,7 @@ public final class FarmAndTableStatusText {
                   ? sumCounts(sessions.getOrDefault(kind, Map.of()))
                   : records == null ? 0 : records,
               source,
-              status.localWriteStatusAt(i)));
+              status.localWriteStatusForIngestStatus(i)));
     }
     unlistedCounts.forEach(
         (name, records) ->
@@ -192,8 +193,8 @@ public final class FarmAndTableStatusText {
                 new FarmOrTableRow(
                     name,
                     records,
-                    IngestStatusView.emptyView(),
-                    PoundOrKernelWriteStatus.emptyView())));
+                    IngestStatusView.placeholderForMissingStatus(),
+                    PoundOrKernelWriteStatus.placeholderForMissingStatus())));
     return rows;
   }
 
@@ -205,7 +206,7 @@ public final class FarmAndTableStatusText {
     return total;
   }
 
-  private void appendUnreplicatedSessionNotes() {
+  private void appendSessionsNotAdoptedAtPromotion() {
     for (IngestStatusView source : status.ingestStatuses()) {
       if (source.recordCountNotAdoptedAtPromotion() > 0) {
         out.append(
@@ -264,7 +265,7 @@ public final class FarmAndTableStatusText {
                 "Writing "
                     + formatFarmOrTableName(sink)
                     + " has failed since "
-                    + TimeText.formatTimestamp(sink.lastStateChangeTime())
+                    + TimeText.formatTimestamp(sink.lastWriteStateChangeTime())
                     + ": "
                     + sink.lastWriteError()));
       }

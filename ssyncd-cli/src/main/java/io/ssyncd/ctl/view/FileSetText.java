@@ -25,9 +25,9 @@ public final class FileSetText {
     StringBuilder out = new StringBuilder();
     for (FileSetStatusView set : status.fileSets()) {
       out.append(out.length() == 0 ? "" : "\n");
-      out.append(WordWrapper.wrap("", "  ", formatHeadline(set)));
-      if (set.hasPendingVersion()) {
-        FileSetVersionView pending = set.pendingVersion();
+      out.append(WordWrapper.wrap("", "  ", formatNameAndSyncStateLine(set)));
+      if (set.hasVersionBeingRolledOut()) {
+        FileSetVersionView pending = set.versionBeingRolledOut();
         out.append(
             WordWrapper.wrap(
                 "  in progress: ",
@@ -41,7 +41,7 @@ public final class FileSetText {
         if (!member.problem().isEmpty()) {
           out.append(
               WordWrapper.wrap(
-                  "! " + ColumnText.abbreviateName(member.memberName()) + ": ",
+                  "! " + ColumnText.abbreviateNameForUseInSentence(member.memberName()) + ": ",
                   "  ",
                   member.problem()));
         }
@@ -51,18 +51,18 @@ public final class FileSetText {
   }
 
   private static boolean isLive(FileSetVersionView version) {
-    return version.state().equals("live");
+    return version.rolloutState().equals("live");
   }
 
-  private static String formatHeadline(FileSetStatusView fileSet) {
-    String name = fileSet.name() + ", " + fileSet.path() + ": ";
+  private static String formatNameAndSyncStateLine(FileSetStatusView fileSet) {
+    String name = fileSet.name() + ", " + fileSet.directoryPath() + ": ";
     if (!fileSet.hasCurrentVersion()) {
       return name
           + "NO VERSION YET. On the member that has the correct files, run ssyncdctl files write "
           + fileSet.name();
     }
     return name
-        + (fileSet.isEqualOnAllMembers() ? "all equal" : "NOT EQUAL")
+        + (fileSet.areFilesEqualOnAllMembers() ? "all equal" : "NOT EQUAL")
         + ", version "
         + formatVersion(fileSet.currentVersion());
   }
@@ -91,7 +91,7 @@ public final class FileSetText {
           member.memberName(),
           !reachable ? "unknown" : member.matchesCurrentVersion() ? "yes" : "NO",
           member.versionNumber() == 0 ? "-" : Long.toString(member.versionNumber()),
-          member.digest().replaceFirst("^(.{12}).*", "$1"),
+          member.digestOfLocalFiles().replaceFirst("^(.{12}).*", "$1"),
           TimeText.formatAgo(member.lastScannedAt(), now));
     }
     return grid;
@@ -128,7 +128,7 @@ public final class FileSetText {
   public static String formatDismissResult(FilesDismissResponse result) {
     StringBuilder out = new StringBuilder();
     for (MemberDismissResult member : result.memberResults()) {
-      int count = member.conflictCopyCount();
+      int count = member.reportedConflictCopyCount();
       String copies = member.memberName() + ": " + count + (count == 1 ? " copy" : " copies");
       out.append(
           WordWrapper.wrap(
@@ -181,7 +181,7 @@ public final class FileSetText {
     if (version.versionNumber() == currentVersionNumber) {
       return "LIVE";
     }
-    return switch (version.state()) {
+    return switch (version.rolloutState()) {
       case "staged" -> "being checked";
       case "live" -> "being reloaded";
       case "back" -> "rolled back";

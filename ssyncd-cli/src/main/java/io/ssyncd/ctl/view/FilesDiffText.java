@@ -15,8 +15,8 @@ public final class FilesDiffText {
   private FilesDiffText() {}
 
   public static String format(FilesDiffResponse diff) {
-    if (!diff.hasUnreplicableFiles()) {
-      return formatFiles(diff);
+    if (!diff.hasFilesThatCannotBeReplicated()) {
+      return formatDiffsOfChangedFiles(diff);
     }
     String withheld =
         WordWrapper.wrap(
@@ -24,14 +24,16 @@ public final class FilesDiffText {
             "  ",
             "These files were not compared, because this host cannot replicate them: "
                 + diff.unreplicableFilesDescription());
-    return diff.files().isEmpty() ? withheld : formatFiles(diff) + "\n" + withheld;
+    return diff.differingFiles().isEmpty()
+        ? withheld
+        : formatDiffsOfChangedFiles(diff) + "\n" + withheld;
   }
 
-  private static String formatFiles(FilesDiffResponse diff) {
+  private static String formatDiffsOfChangedFiles(FilesDiffResponse diff) {
     String baseline = diff.memberOrVersionComparedWith();
-    if (diff.files().isEmpty()) {
+    if (diff.differingFiles().isEmpty()) {
       return "No differences"
-          + (baseline.isEmpty() ? "" : " from " + formatComparisonTarget(baseline))
+          + (baseline.isEmpty() ? "" : " from " + formatBaselineMemberOrVersion(baseline))
           + ".\n";
     }
     StringBuilder out = new StringBuilder();
@@ -39,9 +41,9 @@ public final class FilesDiffText {
         .append(
             baseline.isEmpty()
                 ? "(no version has been published)"
-                : formatComparisonTarget(baseline));
+                : formatBaselineMemberOrVersion(baseline));
     out.append("\n+ this host\n");
-    for (FileDiff file : diff.files()) {
+    for (FileDiff file : diff.differingFiles()) {
       out.append('\n').append(WordWrapper.wrap("", "  ", formatFileHeadline(file)));
       for (String line : file.diffLines()) {
         // Diff lines are neither wrapped nor truncated, so that they can be copied.
@@ -54,7 +56,7 @@ public final class FilesDiffText {
     return out.toString();
   }
 
-  private static String formatComparisonTarget(String baseline) {
+  private static String formatBaselineMemberOrVersion(String baseline) {
     return baseline.matches("\\d+") ? "version " + baseline : TerminalEscaper.escape(baseline);
   }
 

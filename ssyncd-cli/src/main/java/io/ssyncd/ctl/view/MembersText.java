@@ -29,7 +29,7 @@ public final class MembersText {
       grid.addRowWrappingLastCell(
           member.name(),
           roleLabel(member),
-          member.state(),
+          member.lifecycleState(),
           member.reachable() ? "yes" : "NO",
           numberOrDash(member.appliedIndex()),
           lagOrDash(member, member.lagInLogEntries()),
@@ -40,7 +40,7 @@ public final class MembersText {
   }
 
   static String roleLabel(MemberView member) {
-    return member.isVoter() ? member.role() : "joining";
+    return member.isVoter() ? member.raftRole() : "joining";
   }
 
   /** Formats a clock offset in milliseconds, or in seconds from one second upwards. */

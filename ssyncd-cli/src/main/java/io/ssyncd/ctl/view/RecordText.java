@@ -23,7 +23,7 @@ public final class RecordText {
           + ", "
           + describeKey(record);
     }
-    return scope + ", " + (record.hasKey() ? describeKey(record) : record.address());
+    return scope + ", " + (record.hasKey() ? describeKey(record) : record.backendOrClientAddress());
   }
 
   static String describeKey(RecordView record) {

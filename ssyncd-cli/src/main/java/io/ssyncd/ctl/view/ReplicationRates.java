@@ -24,7 +24,7 @@ public record ReplicationRates(
     double logEntriesPerSecond,
     double recordChangesPerSecond,
     Map<String, Double> eventsPerSecondByFarmOrTable) {
-  public static ReplicationRates computeFromSamples(TopResponse before, TopResponse after) {
+  public static ReplicationRates betweenTopResponses(TopResponse before, TopResponse after) {
     Duration interval =
         Duration.between(Instant.parse(before.sampledAt()), Instant.parse(after.sampledAt()));
     double seconds = Math.max(1e-3, interval.toNanos() / 1e9);

@@ -31,7 +31,7 @@ final class StatusHeadline {
     return switch (response.exitCode()) {
       case ExitCode.OK -> "HEALTHY: " + describeHealthy(status);
       case ExitCode.NO_QUORUM -> "NO QUORUM: " + describeNoQuorum(status);
-      default -> "DEGRADED: " + describeDegraded(status);
+      default -> "DEGRADED: " + describeDegradedCluster(status);
     };
   }
 
@@ -64,11 +64,11 @@ final class StatusHeadline {
             : "Too few voters are reachable to elect a leader.");
   }
 
-  private static String describeDegraded(StatusResponse status) {
+  private static String describeDegradedCluster(StatusResponse status) {
     List<String> faults = new ArrayList<>();
     List<String> ready = new ArrayList<>();
     for (MemberView member : status.members()) {
-      String name = ColumnText.abbreviateName(member.name());
+      String name = ColumnText.abbreviateNameForUseInSentence(member.name());
       boolean isLeader = status.isLeader(member);
       Optional<ComponentReadiness> problem = ReadinessSummary.worstReadinessProblem(member);
       if (!member.reachable()) {

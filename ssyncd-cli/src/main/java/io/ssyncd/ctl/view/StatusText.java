@@ -66,32 +66,40 @@ public final class StatusText {
     }
     text.out.append(FarmAndTableStatusText.format(status, now, maxRows, verbosity));
     text.appendStandbySyncStatus(verbose);
-    text.appendExpectedFailoverImpacts();
+    text.appendKnownDrawbacksOfFailover();
     text.out.append(WarningsText.format(status.warnings()));
     return text.out.toString();
   }
 
   private void appendSummary() {
     appendLabeledLine("Member  ", ColumnText.abbreviate(status.memberName(), 24) + " (this host)");
-    appendLabeledLine("Leader  ", StatusSummary.describeLeader(status, ColumnText::abbreviateName));
+    appendLabeledLine(
+        "Leader  ",
+        StatusSummary.describeLeader(status, ColumnText::abbreviateNameForUseInSentence));
     appendVipHolder(status.keepalived());
     appendLabeledLine("Quorum  ", StatusSummary.describeQuorum(status));
     appendLabeledLine(
-        "Records ", StatusSummary.describeReplicaConsistency(status, ColumnText::abbreviateName));
+        "Records ",
+        StatusSummary.describeReplicaConsistency(
+            status, ColumnText::abbreviateNameForUseInSentence));
     if (!status.fileSetSummaries().isEmpty()) {
       appendLabeledLine(
-          "Files   ", StatusSummary.describeFileSets(status, ColumnText::abbreviateName));
+          "Files   ",
+          StatusSummary.describeFileSets(status, ColumnText::abbreviateNameForUseInSentence));
     }
     status.datasets().forEach(set -> appendLabeledLine("Dataset ", DatasetText.formatSummary(set)));
     if (!status.membersAwaitingUpgrade().isEmpty()) {
       appendLabeledLine(
-          "Upgrade ", StatusSummary.describeUpgrade(status, ColumnText::abbreviateName));
+          "Upgrade ",
+          StatusSummary.describeMembersAwaitingUpgrade(
+              status, ColumnText::abbreviateNameForUseInSentence));
     }
   }
 
   private void appendRaftAndKeepalivedDetails() {
     appendLabeledLine(
-        "State   ", status.role() + ", " + status.state() + formatTimeInCurrentState());
+        "State   ",
+        status.raftRole() + ", " + status.lifecycleState() + formatTimeInCurrentState());
     appendLabeledLine(
         "Raft    ",
         "term "
@@ -113,7 +121,7 @@ public final class StatusText {
   }
 
   private String formatTimeInCurrentState() {
-    String since = status.lastStateChangeTime();
+    String since = status.lastLifecycleStateChangeTime();
     try {
       Duration age = Duration.between(Instant.parse(since), now);
       return " since "
@@ -141,7 +149,7 @@ public final class StatusText {
       boolean holds =
           isSelf(member) ? local.equals("here") : member.reachable() && member.holdsVip();
       if (holds) {
-        holders.add(ColumnText.abbreviateName(member.name()));
+        holders.add(ColumnText.abbreviateNameForUseInSentence(member.name()));
       }
     }
     if (!holders.isEmpty()) {
@@ -228,7 +236,7 @@ public final class StatusText {
       if (rows++ < maxRows) {
         grid.addRow(
             member.name(),
-            member.state(),
+            member.lifecycleState(),
             MembersText.numberOrDash(member.appliedIndex()),
             MembersText.lagOrDash(member, member.lagInLogEntries()),
             MembersText.lagOrDash(member, member.lagMs()));
@@ -259,7 +267,7 @@ public final class StatusText {
     }
   }
 
-  private void appendExpectedFailoverImpacts() {
+  private void appendKnownDrawbacksOfFailover() {
     List<String> costs = ReadinessSummary.expectedFailoverImpacts(status);
     costs.stream().limit(maxRows).forEach(cost -> out.append(WordWrapper.wrap("", "  ", cost)));
     if (costs.size() > maxRows) {

@@ -47,7 +47,7 @@ public final class TopScreenFormatter {
     TopScreenFormatter text = new TopScreenFormatter(top, rates);
     text.appendHeader();
     text.appendMemberTable();
-    String failovers = text.formatLeaderChanges();
+    String failovers = text.formatRecentLeaderChangeList();
     int left = availableLineCount - text.usedLineCount() - (int) failovers.lines().count() - 2;
     List<FarmOrTableRow> feeds = text.buildRowsSortedByRecordCount();
     int backends = top.recordCountsPerBackend().size();
@@ -77,10 +77,11 @@ public final class TopScreenFormatter {
             + "  "
             + TimeText.formatTimestamp(top.sampledAt())
             + "  "
-            + top.state()
+            + top.lifecycleState()
             + ", term "
             + top.term());
-    appendLine("Leader " + StatusSummary.describeLeader(top, ColumnText::abbreviateName));
+    appendLine(
+        "Leader " + StatusSummary.describeLeader(top, ColumnText::abbreviateNameForUseInSentence));
     appendLine("Quorum " + StatusSummary.describeQuorum(top));
     appendLine(
         "Per second: "
@@ -93,7 +94,7 @@ public final class TopScreenFormatter {
     List<WarningView> warnings = top.warnings();
     if (!warnings.isEmpty()) {
       List<String> codes = new ArrayList<>();
-      warnings.forEach(warning -> codes.add(warning.code()));
+      warnings.forEach(warning -> codes.add(warning.warningCode()));
       appendLine("Warnings: " + StatusSummary.joinNames(codes.stream().distinct().toList()));
     }
   }
@@ -114,7 +115,7 @@ public final class TopScreenFormatter {
         grid.addRow(
             member.name(),
             MembersText.roleLabel(member),
-            member.state(),
+            member.lifecycleState(),
             member.reachable() ? "yes" : "NO",
             MembersText.numberOrDash(member.appliedIndex()),
             MembersText.lagOrDash(member, member.lagInLogEntries()),
@@ -131,10 +132,10 @@ public final class TopScreenFormatter {
    * One row of the {@code ssyncdctl top} screen, for one Pound farm, xt_recent table or nftables
    * map.
    *
-   * @param source the status of reading changes from the local Pound or kernel; all its fields are
-   *     missing if this member has no such status
+   * @param ingestStatus the status of reading changes from the local Pound or kernel; all its
+   *     fields are missing if this member has no such status
    */
-  private record FarmOrTableRow(ScopeView scope, long recordCount, IngestStatusView source) {}
+  private record FarmOrTableRow(ScopeView scope, long recordCount, IngestStatusView ingestStatus) {}
 
   private List<FarmOrTableRow> buildRowsSortedByRecordCount() {
     Map<String, IngestStatusView> feeds = new HashMap<>();
@@ -145,7 +146,9 @@ public final class TopScreenFormatter {
       IngestStatusView feed = feeds.remove(ReplicationRates.formatKindAndFarmOrTableName(scope));
       all.add(
           new FarmOrTableRow(
-              scope, scope.recordCount(), feed == null ? IngestStatusView.emptyView() : feed));
+              scope,
+              scope.recordCount(),
+              feed == null ? IngestStatusView.placeholderForMissingStatus() : feed));
     }
     for (IngestStatusView feed : feeds.values()) {
       all.add(
@@ -189,7 +192,7 @@ public final class TopScreenFormatter {
             TextGrid.leftAlignedColumn("INGEST", 7),
             TextGrid.rightAlignedColumn("EVENTS/S", 12));
     for (FarmOrTableRow row : rows.subList(0, Math.min(maxRows, rows.size()))) {
-      IngestStatusView feed = row.source();
+      IngestStatusView feed = row.ingestStatus();
       boolean hasSourceStatus = feed.hasPoundOrKernelReachability();
       grid.addRow(
           FarmAndTableStatusText.formatFarmOrTableName(row.scope()),
@@ -248,7 +251,7 @@ public final class TopScreenFormatter {
     }
   }
 
-  private String formatLeaderChanges() {
+  private String formatRecentLeaderChangeList() {
     StringBuilder text = new StringBuilder();
     int rows = 0;
     for (LeaderChangeView change : top.leaderChanges()) {
@@ -263,7 +266,7 @@ public final class TopScreenFormatter {
 
   private static String formatLeaderChange(LeaderChangeView change) {
     String from = change.hasPreviousLeader() ? change.previousLeader() + " -> " : "";
-    return TimeText.formatTimestamp(change.time())
+    return TimeText.formatTimestamp(change.changedAt())
         + "  "
         + ColumnText.abbreviate(from + change.newLeader(), 24)
         + (change.millisWithoutLeader() > 0

@@ -61,14 +61,14 @@ final class MemberAddressCheck {
     HostLookup.Result result = cachedDnsResultForMember(name);
     boolean self = name.equals(log.member());
     if (result.timedOut()) {
-      return newMemberWarning(
+      return createWarningAboutMember(
           WarningCatalogue.NOT_CHECKED,
           name,
           "The address of %s could not be checked, because resolving %s took more than %d s."
               .formatted(name, memberAddress.host(), HostLookup.TIMEOUT.toSeconds()));
     }
     if (result.address().isEmpty()) {
-      return newMemberWarning(
+      return createWarningAboutMember(
           WarningCatalogue.ADDRESS_UNRESOLVED,
           name,
           "The host name %s of member %s does not resolve, so %s. Use an IP address in cluster.members, or add the name to /etc/hosts."
@@ -78,7 +78,7 @@ final class MemberAddressCheck {
                   self ? "the daemon cannot start" : "this member cannot connect to it"));
     }
     if (result.isLoopback() && clusterSpansMultipleHosts) {
-      return newMemberWarning(
+      return createWarningAboutMember(
           WarningCatalogue.ADDRESS_LOOPBACK,
           name,
           "Member %s has the loopback address %s, so %s. Use its network address in cluster.members, or correct /etc/hosts."
@@ -103,13 +103,13 @@ final class MemberAddressCheck {
           || NetworkInterface.getByInetAddress(address) != null) {
         return Optional.empty();
       }
-      return newMemberWarning(
+      return createWarningAboutMember(
           WarningCatalogue.ADDRESS_NOT_LOCAL,
           log.member(),
           "No interface of this host has the address %s of member %s, so the other members cannot reach it. Check the settings node and cluster.members."
               .formatted(describeOwnAddress(), log.member()));
     } catch (SocketException e) {
-      return newMemberWarning(
+      return createWarningAboutMember(
           WarningCatalogue.NOT_CHECKED,
           log.member(),
           "This host's addresses could not be checked: " + e.getMessage());
@@ -144,7 +144,7 @@ final class MemberAddressCheck {
         .orElse(memberAddress.text());
   }
 
-  private static Optional<Warning> newMemberWarning(
+  private static Optional<Warning> createWarningAboutMember(
       WarningCatalogue warningType, String member, String text) {
     return Optional.of(warningType.createWarning(text, WarningField.MEMBER.withValue(member)));
   }

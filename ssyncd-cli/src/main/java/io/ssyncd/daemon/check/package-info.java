@@ -1,6 +1,6 @@
 /**
  * Checks whether a syntactically valid configuration can work on this host. Start with {@link
- * SettingsHostCompatibilityCheck}.
+ * HostRequirementsCheck}.
  *
  * <p>The checks run only for {@code ssyncd --check} and once at startup. The results are printed or
  * logged. They never appear in {@code ssyncdctl status}, because they would become stale.

@@ -31,11 +31,11 @@ final class DatasetJson {
 
   static ArrayNode toJsonArray(List<DatasetStatus> sets) {
     ArrayNode all = JsonNodeFactory.instance.arrayNode();
-    sets.forEach(set -> writeDatasetFields(set, all.addObject()));
+    sets.forEach(set -> putDatasetStatusFields(set, all.addObject()));
     return all;
   }
 
-  private static void writeDatasetFields(DatasetStatus dataset, ObjectNode to) {
+  private static void putDatasetStatusFields(DatasetStatus dataset, ObjectNode to) {
     List<Generation> retained = dataset.generations();
     to.put("name", dataset.name())
         .put("live", dataset.liveMember())
@@ -52,13 +52,13 @@ final class DatasetJson {
           .put("at", Instant.ofEpochMilli(each.takenMs()).toString());
     }
     ArrayNode copies = to.putArray("copies");
-    dataset.replicas().forEach(copy -> writeReplicaFields(copy, copies.addObject()));
+    dataset.replicas().forEach(copy -> putReplicaStatusFields(copy, copies.addObject()));
     dataset.failingMembers().forEach(to.putArray("failing")::add);
     dataset.preservedCopies().forEach(to.putArray("aside")::add);
     to.put("freeBytes", dataset.freeBytes() < 0 ? null : Long.valueOf(dataset.freeBytes()));
   }
 
-  private static void writeReplicaFields(DatasetStatus.Replica replica, ObjectNode to) {
+  private static void putReplicaStatusFields(DatasetStatus.Replica replica, ObjectNode to) {
     to.put("member", replica.member())
         .put("reachable", replica.reachable())
         .put("state", replica.state().name().toLowerCase(Locale.ROOT))

@@ -4,10 +4,10 @@ import io.ssyncd.daemon.control.api.OptionalService;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.data.Dataset;
-import io.ssyncd.data.DatasetApplicationControl;
+import io.ssyncd.data.DatasetApplicationLifecycle;
 import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.cluster.DatasetClusterService;
-import io.ssyncd.data.disk.DatasetDrivers;
+import io.ssyncd.data.disk.DatasetDriverFactory;
 import io.ssyncd.node.ClusterService;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,8 +34,8 @@ public final class DatasetServiceFactory {
         new DatasetClusterService(
             config,
             settings.node().log(),
-            DatasetDrivers::create,
-            new HookBasedApplicationControl(hooks));
+            DatasetDriverFactory::create,
+            new HookBasedApplicationLifecycle(hooks));
     registerService.accept(data);
     return new DatasetControlAndMonitoring(data, !config.sets().isEmpty());
   }
@@ -48,7 +48,7 @@ public final class DatasetServiceFactory {
     List<String> all = new ArrayList<>();
     if (!settings.node().log().self().witness()) {
       for (Dataset set : settings.data().orElseThrow().sets()) {
-        DatasetDrivers.findUnmetHostRequirement(set)
+        DatasetDriverFactory.findUnmetHostRequirement(set)
             .ifPresent(
                 why ->
                     all.add(
@@ -61,8 +61,8 @@ public final class DatasetServiceFactory {
     return all;
   }
 
-  private record HookBasedApplicationControl(HookRunner hooks)
-      implements DatasetApplicationControl {
+  private record HookBasedApplicationLifecycle(HookRunner hooks)
+      implements DatasetApplicationLifecycle {
     @Override
     public boolean haveApplicationsStopped() {
       return hooks.isFollowerWithNoPendingHooks();

@@ -81,8 +81,9 @@ final class FileContentDiff {
   private void addLineDiff(
       ObjectNode file, @Nullable TreeEntry oldEntry, @Nullable TreeEntry newEntry) {
     try {
-      String one = decodeText(oldEntry == null ? new byte[0] : readFromContentStore(oldEntry));
-      String other = decodeText(newEntry == null ? new byte[0] : readLocalFileContents(newEntry));
+      String one = decodeText(oldEntry == null ? new byte[0] : readStoredCopyByHash(oldEntry));
+      String other =
+          decodeText(newEntry == null ? new byte[0] : readLocalFileOrStoredCopy(newEntry));
       ArrayNode list = file.putArray("lines");
       for (String line : LineDiff.diff(one, other)) {
         list.add(line);
@@ -102,7 +103,7 @@ final class FileContentDiff {
     }
   }
 
-  private byte[] readFromContentStore(TreeEntry entry) throws IOException {
+  private byte[] readStoredCopyByHash(TreeEntry entry) throws IOException {
     return sets.readFileContent(set.name(), Objects.requireNonNull(entry.hash()), MAX_FILE_BYTES);
   }
 
@@ -113,7 +114,7 @@ final class FileContentDiff {
    * file no longer matches the hash in {@code entry}, or is no longer a regular file, ssyncd's
    * stored copy with that hash is returned instead.
    */
-  private byte[] readLocalFileContents(TreeEntry entry) throws IOException {
+  private byte[] readLocalFileOrStoredCopy(TreeEntry entry) throws IOException {
     Path file = set.path().resolve(entry.path());
     if (Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
       try (InputStream from = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
@@ -123,7 +124,7 @@ final class FileContentDiff {
         }
       }
     }
-    return readFromContentStore(entry);
+    return readStoredCopyByHash(entry);
   }
 
   private static String decodeText(byte[] bytes) throws CharacterCodingException {

@@ -82,7 +82,7 @@ public final class FileSetControlAndMonitoring implements OptionalService {
    * @param reloadedFileSets all file sets in the reloaded configuration
    * @throws IOException if the file set was removed from the configuration
    */
-  public void reconfigure(FileSet previousSettings, List<FileSet> reloadedFileSets)
+  public void applyReloadedFileSetSettings(FileSet previousSettings, List<FileSet> reloadedFileSets)
       throws IOException {
     FileSet found =
         reloadedFileSets.stream()

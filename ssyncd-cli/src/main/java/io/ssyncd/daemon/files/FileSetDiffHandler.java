@@ -62,7 +62,8 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
           name,
           access.user());
     }
-    String baseline = chooseDiffBaseline(request.path("of").asText(""), set.current());
+    String baseline =
+        chooseMemberOrVersionToCompareWith(request.path("of").asText(""), set.current());
     Manifest before = baseline.isEmpty() ? Manifest.EMPTY : readManifest(name, baseline, reply);
     Manifest live = readManifest(name, "", reply);
     int readers =
@@ -105,7 +106,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
    * Returns the version number or member name to compare the local files with. The default is the
    * current version's number, or an empty string if no version has been published.
    */
-  private static String chooseDiffBaseline(
+  private static String chooseMemberOrVersionToCompareWith(
       String requestedMemberOrVersion, @Nullable FileSetVersion current) {
     return !requestedMemberOrVersion.isEmpty() || current == null
         ? requestedMemberOrVersion
@@ -114,7 +115,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
 
   private Manifest readManifest(String fileSetName, String memberOrVersion, ControlResponse reply)
       throws IOException, InterruptedException, FileSetRefusedException, LogUnavailableException {
-    return FileSetOperationProgressReporter.await(
+    return FileSetOperationProgressReporter.awaitWhileSendingProgress(
         sets.manifest(fileSetName, memberOrVersion),
         () -> "reading " + (memberOrVersion.isEmpty() ? "the local files" : memberOrVersion),
         reply);

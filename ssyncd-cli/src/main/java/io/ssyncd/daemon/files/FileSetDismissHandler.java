@@ -32,7 +32,7 @@ public final class FileSetDismissHandler implements ControlHandler {
     List<ConflictDismissalResult> results;
     try {
       results =
-          FileSetOperationProgressReporter.await(
+          FileSetOperationProgressReporter.awaitWhileSendingProgress(
               sets.dismissConflictCopies(set),
               () ->
                   "waiting for the members to dismiss their conflict copies (saved local edits that"

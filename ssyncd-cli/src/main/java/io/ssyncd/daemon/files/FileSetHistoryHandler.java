@@ -61,7 +61,7 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
     entries.put(0L, Optional.empty());
     for (FileSetVersion version : versions) {
       Manifest tree =
-          FileSetOperationProgressReporter.await(
+          FileSetOperationProgressReporter.awaitWhileSendingProgress(
               sets.manifest(fileSetName, Long.toString(version.number())),
               () -> "reading version " + version.number(),
               reply);

@@ -27,7 +27,7 @@ final class FileSetOperationProgressReporter {
    * @throws LogUnavailableException if the operation is temporarily impossible
    * @throws IOException if the client has disconnected
    */
-  static <T> T await(
+  static <T> T awaitWhileSendingProgress(
       CompletableFuture<T> operation, Supplier<String> progress, ControlResponse reply)
       throws IOException, InterruptedException, FileSetRefusedException, LogUnavailableException {
     while (true) {

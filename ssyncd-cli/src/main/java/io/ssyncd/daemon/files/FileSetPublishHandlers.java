@@ -119,7 +119,7 @@ final class FileSetPublishHandlers {
       String name = set.set().name();
       if (request.path("lastKnown").asBoolean()) {
         FileSetVersion written =
-            FileSetOperationProgressReporter.await(
+            FileSetOperationProgressReporter.awaitWhileSendingProgress(
                 sets.installLastLocallyStoredVersion(name),
                 () ->
                     "restoring the file set's directory from the newest version stored on this"
@@ -153,7 +153,7 @@ final class FileSetPublishHandlers {
       throws IOException, InterruptedException, FileSetRefusedException, LogUnavailableException {
     String name = statusBeforePublication.set().name();
     FileSetVersion outcome =
-        FileSetOperationProgressReporter.await(
+        FileSetOperationProgressReporter.awaitWhileSendingProgress(
             publication,
             () -> FileSetOperationProgressReporter.describeProgress(sets, name),
             reply);

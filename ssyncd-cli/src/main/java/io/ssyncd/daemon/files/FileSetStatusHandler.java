@@ -46,7 +46,7 @@ public final class FileSetStatusHandler implements ControlHandler {
           String each = wanted.get(i).set().name();
           wanted.set(
               i,
-              FileSetOperationProgressReporter.await(
+              FileSetOperationProgressReporter.awaitWhileSendingProgress(
                   sets.rescanOnReachableMembers(each),
                   () -> "all members are verifying the files of " + each,
                   reply));

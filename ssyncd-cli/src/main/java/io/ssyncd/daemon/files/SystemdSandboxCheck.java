@@ -90,6 +90,6 @@ final class SystemdSandboxCheck {
                     + ": no version can be installed on this member, because the systemd unit is"
                     + " too restrictive: "
                     + String.join("; ", missing),
-                WarningField.SUBJECT.withValue(WarningSubjectNames.ofFileSet(set.name()))));
+                WarningField.SUBJECT.withValue(WarningSubjectNames.subjectForFileSet(set.name()))));
   }
 }

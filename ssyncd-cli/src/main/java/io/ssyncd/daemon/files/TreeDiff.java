@@ -35,17 +35,17 @@ final class TreeDiff {
     List<String> changedAttributes() {
       List<String> attributes = new ArrayList<>();
       if (before != null && after != null) {
-        addIfDifferent(attributes, "type", before.type(), after.type());
-        addIfDifferent(attributes, "content", before.hash(), after.hash());
-        addIfDifferent(attributes, "target", before.target(), after.target());
-        addIfDifferent(attributes, "mode", before.mode(), after.mode());
-        addIfDifferent(attributes, "owner", before.owner(), after.owner());
-        addIfDifferent(attributes, "group", before.group(), after.group());
+        addAttributeNameIfChanged(attributes, "type", before.type(), after.type());
+        addAttributeNameIfChanged(attributes, "content", before.hash(), after.hash());
+        addAttributeNameIfChanged(attributes, "target", before.target(), after.target());
+        addAttributeNameIfChanged(attributes, "mode", before.mode(), after.mode());
+        addAttributeNameIfChanged(attributes, "owner", before.owner(), after.owner());
+        addAttributeNameIfChanged(attributes, "group", before.group(), after.group());
       }
       return attributes;
     }
 
-    private static void addIfDifferent(
+    private static void addAttributeNameIfChanged(
         List<String> changedAttributes,
         String name,
         @Nullable Object before,

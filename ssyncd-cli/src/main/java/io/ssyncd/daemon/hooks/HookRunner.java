@@ -203,8 +203,8 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
 
   private void runQueuedHooksUntilClosed() {
     try {
-      for (QueuedHook next = takeNext(); next != null; next = takeNext()) {
-        recordResult(next, runHook(next));
+      for (QueuedHook next = awaitNextQueuedHook(); next != null; next = awaitNextQueuedHook()) {
+        logAndCountHookResult(next, runHook(next));
       }
     } catch (InterruptedException e) {
       log.info("The daemon is stopping, so the queued hooks will not run.");
@@ -226,7 +226,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
    * Blocks until a hook run is queued. Returns null when the runner is closing and the queue is
    * empty.
    */
-  private @Nullable QueuedHook takeNext() throws InterruptedException {
+  private @Nullable QueuedHook awaitNextQueuedHook() throws InterruptedException {
     lock.lockInterruptibly();
     try {
       while (queue.isEmpty()) {
@@ -242,12 +242,17 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
     }
   }
 
-  private void recordResult(QueuedHook hook, ProgramRun.End outcome) {
+  private void logAndCountHookResult(QueuedHook hook, ProgramRun.End outcome) {
     String name = hook.event().configKey();
     boolean succeeded = outcome.result() == ProgramRun.Result.OK;
     outcome
         .output()
-        .forEach(line -> log.info("Output of hook {}: {}", name, Redaction.markPrivate(line)));
+        .forEach(
+            line ->
+                log.info(
+                    "Output of hook {}: {}",
+                    name,
+                    Redaction.markAsPossiblyIdentifyingClient(line)));
     if (succeeded) {
       log.info("Hook {} completed for event {}.", name, hook.variables().get("EVENT"));
     } else {

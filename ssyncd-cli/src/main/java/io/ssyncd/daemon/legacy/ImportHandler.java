@@ -96,7 +96,7 @@ public final class ImportHandler implements ControlHandler {
           "--hz must be between " + MIN_HZ + " and " + MAX_HZ + ", not " + hz);
     }
     try (RecordImport recordImport =
-        ClusterResponseWaiter.await(node.beginImport("import " + text))) {
+        ClusterResponseWaiter.awaitClusterResponse(node.beginImport("import " + text))) {
       ImportRun run =
           new ImportRun(
               InetSocketAddress.createUnresolved(master.host(), master.port()),

@@ -78,31 +78,32 @@ public final class LegacyCommandTranslator {
       case START_HTTP -> {
         InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("start", "http", name), item -> {});
-        response.add(
-            reply.wasReplicationStoppedBeforeCommand() ? "starting http sync service\n" : "");
-        response.add(reply.isSuccess() ? "http farm added" : "error adding http farm listener");
+        response.appendText(
+            reply.wasReplicationOfKindPreviouslyStopped() ? "starting http sync service\n" : "");
+        response.appendText(
+            reply.isSuccess() ? "http farm added" : "error adding http farm listener");
       }
       case STOP_HTTP -> {
         InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("stop", "http", name), item -> {});
-        response.add(
-            reply.wasReplicationStoppedBeforeCommand()
+        response.appendText(
+            reply.wasReplicationOfKindPreviouslyStopped()
                 ? "http sync service not running\n"
                 : "http farm removed");
       }
       case START_RECENT -> {
         InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("start", "recent", null), item -> {});
-        response.add(
-            reply.wasReplicationStoppedBeforeCommand() || !reply.isSuccess()
+        response.appendText(
+            reply.wasReplicationOfKindPreviouslyStopped() || !reply.isSuccess()
                 ? ""
                 : "recent sync service is already running");
       }
       case STOP_RECENT -> {
         InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("stop", "recent", null), item -> {});
-        response.add(
-            reply.wasReplicationStoppedBeforeCommand()
+        response.appendText(
+            reply.wasReplicationOfKindPreviouslyStopped()
                 ? "recent sync service not running\n"
                 : "stopping recent sync service\n");
       }
@@ -111,39 +112,40 @@ public final class LegacyCommandTranslator {
               newRequestForRecordKind("show", "http", null), response.listing::writeSession);
       case SHOW_RECENT ->
           dispatchAndCaptureReply(
-              newRequestForRecordKind("show", "recent", null), response.listing::writeRecentEntry);
+              newRequestForRecordKind("show", "recent", null),
+              response.listing::writeXtRecentEntry);
       case COUNT_HTTP ->
           dispatchAndCaptureReply(
-              newRequestForRecordKind("count", "http", null), response.listing::writeCount);
+              newRequestForRecordKind("count", "http", null), response.listing::writeRecordCount);
       case COUNT_RECENT ->
           dispatchAndCaptureReply(
-              newRequestForRecordKind("count", "recent", null), response.listing::writeCount);
+              newRequestForRecordKind("count", "recent", null), response.listing::writeRecordCount);
       case CLEAR_HTTP ->
           dispatchAndCaptureReply(newRequestForRecordKind("clear", "http", null), item -> {});
       case CLEAR_RECENT ->
           dispatchAndCaptureReply(newRequestForRecordKind("clear", "recent", null), item -> {});
       case CLEAR_TABLE ->
-          response.add(
+          response.appendText(
               runTableCommandAndFormatLegacyReply(
                   newRequestForRecordKind("clear", "recent", name), "cleared", "clearing"));
       case WRITE_TABLE ->
-          response.add(
+          response.appendText(
               runTableCommandAndFormatLegacyReply(
                   buildWriteRequest("recent", name), "written", "writing"));
       case WRITE_HTTP ->
-          response.add(
+          response.appendText(
               dispatchAndCaptureReply(buildWriteRequest("http", null), item -> {}).isSuccess()
                   ? "http session data written correclty"
                   : "error writing http session data");
       case WRITE_RECENT ->
-          response.add(
+          response.appendText(
               "writing data"
                   + (dispatchAndCaptureReply(buildWriteRequest("recent", null), item -> {})
                           .isSuccess()
                       ? "recent data written correclty"
                       : "error writing recent data"));
       case MODE ->
-          response.add(
+          response.appendText(
               dispatchAndCaptureReply(newControlRequest("mode"), item -> {})
                   .result()
                   .path("mode")
@@ -153,7 +155,7 @@ public final class LegacyCommandTranslator {
       case SWITCH_BACKUP ->
           dispatchAndCaptureReply(newControlRequest("switch").put("to", "backup"), item -> {});
       case QUIT -> dispatchAndCaptureReply(newControlRequest("quit"), item -> {});
-      case UNKNOWN -> response.add("Command no found\n");
+      case UNKNOWN -> response.appendText("Command no found\n");
     }
   }
 
@@ -217,7 +219,7 @@ public final class LegacyCommandTranslator {
      * Returns whether all replication of the command's record kind (Pound sessions or xt_recent
      * entries) was stopped before the command ran.
      */
-    boolean wasReplicationStoppedBeforeCommand() {
+    boolean wasReplicationOfKindPreviouslyStopped() {
       return result.path("first").asBoolean();
     }
 
@@ -245,15 +247,15 @@ public final class LegacyCommandTranslator {
   /** Accumulates a response as bytes, because session keys need not be valid text. */
   private final class ResponseBuffer implements LegacyResponse {
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
-    private final LegacyListingWriter listing = new LegacyListingWriter(this::add);
+    private final LegacyListingWriter listing = new LegacyListingWriter(this::appendBytes);
     private long reservedBytes;
     private boolean truncated;
 
-    void add(String text) {
-      add(text.getBytes(StandardCharsets.UTF_8));
+    void appendText(String text) {
+      appendBytes(text.getBytes(StandardCharsets.UTF_8));
     }
 
-    private void add(byte[] bytes) {
+    private void appendBytes(byte[] bytes) {
       if (!truncated && totalBufferedBytes.addAndGet(bytes.length) <= maxBytes) {
         reservedBytes += bytes.length;
         out.writeBytes(bytes);

@@ -69,7 +69,7 @@ final class LegacyControlSocket implements AutoCloseable {
   LegacyControlSocket start() {
     ScheduledFuture<?> unused =
         thread.scheduleWithFixedDelay(
-            this::closeIdleClientsAndEnsureListening,
+            this::closeIdleClientsAndRecreateMissingSocket,
             0,
             CHECK_INTERVAL.toMillis(),
             TimeUnit.MILLISECONDS);
@@ -94,7 +94,7 @@ final class LegacyControlSocket implements AutoCloseable {
             WarningCatalogue.LEGACY_SOCKET.createWarning("control.legacy-socket: " + problem));
   }
 
-  private synchronized void closeIdleClientsAndEnsureListening() {
+  private synchronized void closeIdleClientsAndRecreateMissingSocket() {
     try {
       closeIdleClients();
       LegacySocketFile now = file;
@@ -143,7 +143,7 @@ final class LegacyControlSocket implements AutoCloseable {
           continue;
         }
         lastActivityNanos.put(client, System.nanoTime());
-        Threads.startDaemon("old-control-client", () -> serve(client));
+        Threads.startDaemon("old-control-client", () -> serveOneRequestAndClose(client));
       } catch (ClosedChannelException e) {
         return;
       } catch (IOException e) {
@@ -161,7 +161,7 @@ final class LegacyControlSocket implements AutoCloseable {
     }
   }
 
-  private void serve(SocketChannel client) {
+  private void serveOneRequestAndClose(SocketChannel client) {
     try {
       Optional<LegacyControlRequest> request = readRequest(client);
       if (request.isEmpty()) {
@@ -207,14 +207,15 @@ final class LegacyControlSocket implements AutoCloseable {
         length = LegacyControlRequest.parseRequestLength(in.array(), in.position());
       }
       if (length < 0) {
-        return rejectMalformed(client);
+        return rejectMalformedRequest(client);
       }
     }
     Optional<LegacyControlRequest> request = LegacyControlRequest.parse(in.array(), length);
-    return request.isPresent() ? request : rejectMalformed(client);
+    return request.isPresent() ? request : rejectMalformedRequest(client);
   }
 
-  private Optional<LegacyControlRequest> rejectMalformed(SocketChannel client) throws IOException {
+  private Optional<LegacyControlRequest> rejectMalformedRequest(SocketChannel client)
+      throws IOException {
     malformed.incrementAndGet();
     send(client, MALFORMED);
     return Optional.empty();

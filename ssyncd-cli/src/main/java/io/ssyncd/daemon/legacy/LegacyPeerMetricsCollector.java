@@ -50,7 +50,7 @@ public final class LegacyPeerMetricsCollector implements MultiCollector {
                 importedRecordCountsByOutcome(counts)
                     .forEach(
                         (outcome, count) ->
-                            frames.dataPoint(newOutcomeDataPoint(kind, outcome, count))));
+                            frames.dataPoint(dataPointForImportOutcome(kind, outcome, count))));
     to.metricSnapshot(frames.build());
     to.metricSnapshot(
         gauge(
@@ -130,7 +130,7 @@ public final class LegacyPeerMetricsCollector implements MultiCollector {
     return by;
   }
 
-  private static CounterDataPointSnapshot newOutcomeDataPoint(
+  private static CounterDataPointSnapshot dataPointForImportOutcome(
       Kind kind, String outcome, long count) {
     return CounterDataPointSnapshot.builder()
         .value(count)

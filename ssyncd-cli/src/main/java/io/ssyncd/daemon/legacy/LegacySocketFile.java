@@ -41,7 +41,7 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
     if (directory == null) {
       throw new IOException(path + " is not a valid path for a socket");
     }
-    requireSafeDirectory(directory);
+    requireStickyBitIfWorldWritable(directory);
     Path privateDirectory =
         Files.createTempDirectory(
             directory,
@@ -72,7 +72,7 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
    * Rejects a world-writable directory without the sticky bit, because any user could replace the
    * socket in such a directory.
    */
-  private static void requireSafeDirectory(Path directory) throws IOException {
+  private static void requireStickyBitIfWorldWritable(Path directory) throws IOException {
     int mode = (int) Files.getAttribute(directory, "unix:mode");
     if ((mode & OTHERS_WRITE) != 0 && (mode & STICKY) == 0) {
       throw new IOException(

@@ -1,7 +1,7 @@
 /**
  * Supports migration from the legacy C++ ssyncd: imports records from a legacy master, serves the
  * legacy tool's socket, and sends records to legacy backups. Start with {@link
- * LegacySsyncdCompatibilityServices}.
+ * LegacyCompatibilityServices}.
  *
  * <p>The legacy tool's socket may have to be in {@code /tmp}. The daemon creates the socket with
  * mode 0600 in a private directory and then links it into place, which fails if any file or

@@ -33,15 +33,15 @@ public final class DatasetMetricsCollector implements MultiCollector {
             "Free space in the dataset's pool on this host.",
             now.stream()
                 .filter(set -> set.freeBytes() >= 0)
-                .map(set -> createSampleLabelledWithDataset(set, set.freeBytes())))
+                .map(set -> pointLabelledWithDatasetName(set, set.freeBytes())))
         .counter(
             "ssyncd_data_bytes",
             "Bytes of the dataset that this member has pulled from other members.",
-            now.stream().map(set -> createSampleLabelledWithDataset(set, set.pulledBytes())))
+            now.stream().map(set -> pointLabelledWithDatasetName(set, set.pulledBytes())))
         .counter(
             "ssyncd_data_failures",
             "Dataset operations that failed on this member.",
-            now.stream().map(set -> createSampleLabelledWithDataset(set, set.failures())))
+            now.stream().map(set -> pointLabelledWithDatasetName(set, set.failures())))
         .build();
   }
 
@@ -56,7 +56,7 @@ public final class DatasetMetricsCollector implements MultiCollector {
     return ages.build();
   }
 
-  private static Point createSampleLabelledWithDataset(DatasetStatus dataset, long value) {
+  private static Point pointLabelledWithDatasetName(DatasetStatus dataset, long value) {
     return new Point((double) value, Labels.of("set", dataset.name()));
   }
 }

@@ -73,7 +73,7 @@ public final class MetricsServer implements AutoCloseable {
             .executorService(createExecutor())
             .buildAndStart();
     this.page = page;
-    page.startSampling();
+    page.startRecordingChartSamples();
   }
 
   private static ExecutorService createExecutor() {

@@ -40,19 +40,17 @@ final class PoundAndKernelWriteMetrics {
     builder.gauge(
         "ssyncd_sink_last_write_timestamp_seconds",
         "Unix time of the last write to Pound or the kernel.",
-        status.feeds().stream()
-            .flatMap(PoundAndKernelWriteMetrics::createLastWriteTimestampSample));
+        status.feeds().stream().flatMap(PoundAndKernelWriteMetrics::pointForTimeOfLastWrite));
     builder.gauge(
         "ssyncd_sink_last_write_records",
         "Records in the last write to Pound or the kernel, by outcome and by farm, table or map.",
         status.feeds().stream()
-            .flatMap(PoundAndKernelWriteMetrics::createRecordCountSamplesByWriteResult));
+            .flatMap(PoundAndKernelWriteMetrics::pointsForRecordsPerWriteResult));
     builder.gauge(
         "ssyncd_sink_last_write_passed_over",
         "Records that the last write to Pound or the kernel skipped, by reason. Skipping expired"
             + " records is harmless.",
-        status.feeds().stream()
-            .flatMap(PoundAndKernelWriteMetrics::createSkippedRecordSamplesByReason));
+        status.feeds().stream().flatMap(PoundAndKernelWriteMetrics::pointsForRecordsPerSkipReason));
     builder.counter(
         "ssyncd_sink_writes",
         "Completed writes to Pound or the kernel.",
@@ -63,25 +61,27 @@ final class PoundAndKernelWriteMetrics {
         status.feeds().stream().map(feed -> new Point(feed.sink().failures(), feed.feed())));
   }
 
-  private static Stream<Point> createLastWriteTimestampSample(FeedStatus feed) {
+  private static Stream<Point> pointForTimeOfLastWrite(FeedStatus feed) {
     return Stream.ofNullable(feed.sink().lastWrite())
         .map(at -> new Point(at.toEpochMilli() / 1e3, feed.feed()));
   }
 
-  private static Stream<Point> createRecordCountSamplesByWriteResult(FeedStatus feed) {
+  private static Stream<Point> pointsForRecordsPerWriteResult(FeedStatus feed) {
     return feed.sink().lastReports().stream()
         .flatMap(
             report ->
                 Stream.of(
-                    new Point(report.applied(), scopeLabels(report).add("result", "applied")),
-                    new Point(report.unchanged(), scopeLabels(report).add("result", "unchanged")),
-                    new Point(report.removed(), scopeLabels(report).add("result", "removed")),
-                    new Point(report.refused(), scopeLabels(report).add("result", "refused")),
-                    new Point(report.mismatched(), scopeLabels(report).add("result", "mismatched")),
-                    new Point(report.extra(), scopeLabels(report).add("result", "extra"))));
+                    new Point(report.applied(), farmOrTableLabels(report).add("result", "applied")),
+                    new Point(
+                        report.unchanged(), farmOrTableLabels(report).add("result", "unchanged")),
+                    new Point(report.removed(), farmOrTableLabels(report).add("result", "removed")),
+                    new Point(report.refused(), farmOrTableLabels(report).add("result", "refused")),
+                    new Point(
+                        report.mismatched(), farmOrTableLabels(report).add("result", "mismatched")),
+                    new Point(report.extra(), farmOrTableLabels(report).add("result", "extra"))));
   }
 
-  private static Stream<Point> createSkippedRecordSamplesByReason(FeedStatus feed) {
+  private static Stream<Point> pointsForRecordsPerSkipReason(FeedStatus feed) {
     return feed.sink().lastReports().stream()
         .flatMap(
             report ->
@@ -90,10 +90,10 @@ final class PoundAndKernelWriteMetrics {
                         reason ->
                             new Point(
                                 reason.getValue(),
-                                scopeLabels(report).add("reason", reason.getKey().word()))));
+                                farmOrTableLabels(report).add("reason", reason.getKey().word()))));
   }
 
-  private static Labels scopeLabels(ScopeReport report) {
+  private static Labels farmOrTableLabels(ScopeReport report) {
     return Labels.of("kind", report.scope().kind().word(), "scope", report.scope().name());
   }
 }

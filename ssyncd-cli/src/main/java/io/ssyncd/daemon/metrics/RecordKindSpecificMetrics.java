@@ -24,10 +24,12 @@ final class RecordKindSpecificMetrics {
     SortedMap<String, Figure> byName = new TreeMap<>();
     farmAndTableStatuses.forEach(
         feed -> feed.figures().forEach(each -> byName.put(each.name(), each)));
-    byName.values().forEach(metric -> addMetricToScrape(metric, farmAndTableStatuses, builder));
+    byName
+        .values()
+        .forEach(metric -> addMetricWithPointPerFarmOrTable(metric, farmAndTableStatuses, builder));
   }
 
-  private static void addMetricToScrape(
+  private static void addMetricWithPointPerFarmOrTable(
       Figure metric, List<NodeStatus.FeedStatus> farmAndTableStatuses, MetricsBuilder builder) {
     String name = "ssyncd_" + metric.name();
     Stream<Point> points =

@@ -50,7 +50,7 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("status-page"));
 
   /**
-   * Creates a page whose charts stay empty until {@link #startSampling} is called.
+   * Creates a page whose charts stay empty until {@link #startRecordingChartSamples} is called.
    *
    * @param host the configured listen host name or address
    * @param now supplies the current cluster status
@@ -69,7 +69,7 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
   }
 
   /** Starts the periodic sampling of values for the charts. */
-  public void startSampling() {
+  public void startRecordingChartSamples() {
     ScheduledFuture<?> unused =
         sampler.scheduleAtFixedRate(
             this::recordChartSample, 0, HOUR_STEP.toMillis(), TimeUnit.MILLISECONDS);
@@ -80,8 +80,8 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
     try {
       Map<List<String>, Long> now = sampleSource.get();
       long sinceMs = (System.nanoTime() - startNanos) / 1_000_000;
-      hour.add(sinceMs, Instant.now(), now);
-      day.add(sinceMs, Instant.now(), now);
+      hour.recordSampleOfEachSeries(sinceMs, Instant.now(), now);
+      day.recordSampleOfEachSeries(sinceMs, Instant.now(), now);
     } catch (RuntimeException e) {
       log.warn(
           "Could not sample the record counts. The charts on the status page will have a gap.", e);

@@ -47,10 +47,11 @@ final class TimeSeriesHistory {
    * @param now the wall-clock time to display
    * @param valuesBySeriesName the values by series name; negative if unknown
    */
-  synchronized void add(long monotonicMs, Instant now, Map<List<String>, Long> valuesBySeriesName) {
+  synchronized void recordSampleOfEachSeries(
+      long monotonicMs, Instant now, Map<List<String>, Long> valuesBySeriesName) {
     long currentStep = monotonicMs / stepMs;
     int elapsedSteps = step < 0 ? 1 : (int) Math.min(STEPS, currentStep - step);
-    seriesByName.values().forEach(each -> shiftLeft(each, elapsedSteps));
+    seriesByName.values().forEach(each -> dropOldestSamples(each, elapsedSteps));
     filledSteps = Math.min(STEPS, filledSteps + elapsedSteps);
     step = currentStep;
     at = now;
@@ -67,7 +68,7 @@ final class TimeSeriesHistory {
         .filter(each -> !seriesByName.containsKey(each.getKey()))
         .sorted(TOTALS_THEN_LARGEST_FIRST)
         .limit(MAX_SERIES - seriesByName.size())
-        .forEach(each -> seriesByName.put(each.getKey(), newSeries(each.getValue())));
+        .forEach(each -> seriesByName.put(each.getKey(), newSeriesEndingWith(each.getValue())));
     omittedSeries =
         valuesBySeriesName.keySet().stream()
             .filter(name -> !seriesByName.containsKey(name))
@@ -78,7 +79,7 @@ final class TimeSeriesHistory {
     return Arrays.stream(values).allMatch(value -> value <= 0);
   }
 
-  private static void shiftLeft(int[] values, int steps) {
+  private static void dropOldestSamples(int[] values, int steps) {
     System.arraycopy(values, steps, values, 0, STEPS - steps);
     Arrays.fill(values, STEPS - steps, STEPS, UNKNOWN);
   }
@@ -88,7 +89,7 @@ final class TimeSeriesHistory {
    * marked as unknown. The other past intervals are set to 0, because the series did not exist
    * then.
    */
-  private int[] newSeries(long value) {
+  private int[] newSeriesEndingWith(long value) {
     int[] values = new int[STEPS];
     Arrays.fill(values, 0, STEPS - filledSteps, UNKNOWN);
     values[STEPS - 1] = clampToStorableRange(value);

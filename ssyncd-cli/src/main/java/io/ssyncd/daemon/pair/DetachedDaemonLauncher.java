@@ -82,8 +82,8 @@ public final class DetachedDaemonLauncher {
       if (logFile.toAbsolutePath().getParent() != null) {
         Files.createDirectories(logFile.toAbsolutePath().getParent());
       }
-      createOrCheckLogFile(logFile);
-      createOrCheckLogFile(startupOutput);
+      createLogFileOrRejectUnsafeLink(logFile);
+      createLogFileOrRejectUnsafeLink(startupOutput);
       daemon = launchDaemonProcess(startupOutput, args);
     } catch (IOException e) {
       err.println("ssyncd: cannot start the daemon in the background: " + ErrorText.describe(e));
@@ -97,9 +97,9 @@ public final class DetachedDaemonLauncher {
         err.println("ssyncd: the daemon exited with code " + exit + "; see " + logFile);
         return exit == ExitCode.OK ? ExitCode.TRY_AGAIN : exit;
       }
-      Optional<JsonNode> response = ControlSocketQuery.send(socket, "ping");
+      Optional<JsonNode> response = OneShotControlClient.send(socket, "ping");
       if (response.isPresent() && response.get().path("pid").asLong() == daemon.pid()) {
-        return finishStartupAndPrintDaemonOutput(daemon, response.get(), startupOutput);
+        return awaitLeadershipIfMasterAndPrintOutput(daemon, response.get(), startupOutput);
       }
     }
     err.println(
@@ -123,7 +123,7 @@ public final class DetachedDaemonLauncher {
    * @throws IOException if the file cannot be created, or is a link that another user could have
    *     planted
    */
-  static void createOrCheckLogFile(Path file) throws IOException {
+  static void createLogFileOrRejectUnsafeLink(Path file) throws IOException {
     try {
       Files.createFile(file);
     } catch (FileAlreadyExistsException e) {
@@ -134,7 +134,7 @@ public final class DetachedDaemonLauncher {
     }
   }
 
-  private int finishStartupAndPrintDaemonOutput(
+  private int awaitLeadershipIfMasterAndPrintOutput(
       Process daemon, JsonNode response, Path startupOutput) throws InterruptedException {
     if (response.hasNonNull("waiting")) {
       err.println(
@@ -142,7 +142,7 @@ public final class DetachedDaemonLauncher {
               + response.path("waiting").asText());
     }
     long until = System.nanoTime() + LEADERSHIP_TIMEOUT.toNanos();
-    while (master && daemon.isAlive() && !isDaemonLeader()) {
+    while (master && daemon.isAlive() && !daemonReportsItIsLeader()) {
       if (System.nanoTime() - until >= 0) {
         err.println("ssyncd: the daemon is running, but is not the leader yet; see " + logFile);
         break;
@@ -153,8 +153,8 @@ public final class DetachedDaemonLauncher {
     return ExitCode.OK;
   }
 
-  private boolean isDaemonLeader() {
-    return ControlSocketQuery.send(socket, "mode")
+  private boolean daemonReportsItIsLeader() {
+    return OneShotControlClient.send(socket, "mode")
         .filter(mode -> mode.path("mode").asText().equals("master"))
         .isPresent();
   }

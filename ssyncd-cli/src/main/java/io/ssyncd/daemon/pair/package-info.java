@@ -1,8 +1,8 @@
 /**
  * Implements pair mode: two members started without a configuration file, using the legacy flags
  * {@code ssyncd -M} and {@code ssyncd -B -a IP}. The cluster name, members and key file are
- * determined automatically and saved in the data directory. Start with {@link PairStartup}; {@code
- * docs/internals/design/pair-mode.md} explains the design.
+ * determined automatically and saved in the data directory. Start with {@link PairModeStartup};
+ * {@code docs/internals/design/pair-mode.md} explains the design.
  *
  * <p>Because a JVM cannot fork, {@code -d} starts a second process and waits for a response that
  * carries the pid of that process. Members are named after their hosts, with the suffix {@code -2}

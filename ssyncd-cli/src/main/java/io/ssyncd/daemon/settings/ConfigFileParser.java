@@ -38,7 +38,7 @@ public final class ConfigFileParser {
         throw new SettingsException(
             List.of(file + ": the file exceeds the limit of " + SettingsFile.MAX_BYTES + " bytes"));
       }
-      String text = ConfigTextDecoder.decodeIfNeeded(Files.readAllBytes(file));
+      String text = ConfigTextDecoder.decodeIfUtf16OrCrLineEndings(Files.readAllBytes(file));
       ConfigParseOptions options = ConfigParseOptions.defaults().setSyntax(ConfigSyntax.CONF);
       return text == null
           ? ConfigFactory.parseFile(
@@ -48,7 +48,7 @@ public final class ConfigFileParser {
               text,
               options
                   .setOriginDescription(file.toString())
-                  .setIncluder(new ConfigTextDecoder.RelativeIncluder(file)));
+                  .setIncluder(new ConfigTextDecoder.RelativeIncludeResolver(file)));
     } catch (NoSuchFileException e) {
       throw new SettingsException(
           List.of(

@@ -40,7 +40,7 @@ class ConfigReferenceKeyRecorder {
    * Records that the parser looked up a configuration key. A type that was recorded earlier for the
    * key is kept.
    */
-  final void recordLookup(String path) {
+  final void recordKeyIfNotYetKnown(String path) {
     if (!keys.containsKey(path)) {
       recordKey(path, UNSPECIFIED);
     }
@@ -67,7 +67,7 @@ class ConfigReferenceKeyRecorder {
   }
 
   /** Returns all recorded keys except sections. */
-  Map<String, KeySpec> leafKeys() {
+  Map<String, KeySpec> recordedKeysExceptSections() {
     Map<String, KeySpec> found = new LinkedHashMap<>(keys);
     sections.forEach(found::remove);
     return found;

@@ -18,57 +18,58 @@ final class ConfigReferenceTypesAndDefaults {
   private final Map<String, KeySpec> overrides = new HashMap<>();
 
   private ConfigReferenceTypesAndDefaults() {
-    overrideOptionalKey("control.mode", "octal mode", "0660");
-    overrideOptionalKey("control.group", "group name", "the daemon's group");
-    overrideOptionalKey("control.viewers", "group name", "");
-    overrideOptionalKey("control.secrets", "group name", "");
-    overrideOptionalKey("control.legacy-socket", "path", "");
-    overrideOptionalKey("legacy.listen", "HOST:PORT", "");
-    overrideRequiredKey("cluster.members.NAME.address", "HOST:PORT");
-    overrideOptionalKey("cluster.key-file", "path", "");
-    overrideOptionalKey("cluster.tls.certificate", "path", "");
-    overrideOptionalKey("cluster.tls.key", "path", "");
-    overrideOptionalKey("cluster.tls.ca", "path", "");
-    overrideOptionalKey("http.farms.FARM.config", "path", "from http.config-pattern");
-    overrideOptionalKey("http.farms.FARM.poundctl.program", "path", "");
-    overrideOptionalKey("http.farms.FARM.poundctl.socket", "path", "");
-    overrideOptionalKey("http.farms.FARM.materialise", STANDBY_SYNC_MODES, "from http.materialise");
-    overrideOptionalKey("http.materialise", STANDBY_SYNC_MODES, "continuous");
-    overrideOptionalKey("recent.conntrack", "auto, off or a path", "auto");
-    overrideOptionalKey("recent.policies.GLOB.seconds", SECONDS, "");
-    overrideOptionalKey("recent.materialise", STANDBY_SYNC_MODES, "continuous");
-    overrideRequiredKey("nft.from-recent.MAP.seconds", SECONDS);
-    overrideOptionalKey("nft.materialise", STANDBY_SYNC_MODES, "continuous");
-    overrideOptionalKey("promotion.track-file", "path", "");
-    overrideOptionalKey("promotion.notify-fifo", "path", "");
-    overrideOptionalKey("promotion.instances", "list", "all instances");
-    overrideOptionalKey(
+    documentAsOptionalKey("control.mode", "octal mode", "0660");
+    documentAsOptionalKey("control.group", "group name", "the daemon's group");
+    documentAsOptionalKey("control.viewers", "group name", "");
+    documentAsOptionalKey("control.secrets", "group name", "");
+    documentAsOptionalKey("control.legacy-socket", "path", "");
+    documentAsOptionalKey("legacy.listen", "HOST:PORT", "");
+    documentAsRequiredKey("cluster.members.NAME.address", "HOST:PORT");
+    documentAsOptionalKey("cluster.key-file", "path", "");
+    documentAsOptionalKey("cluster.tls.certificate", "path", "");
+    documentAsOptionalKey("cluster.tls.key", "path", "");
+    documentAsOptionalKey("cluster.tls.ca", "path", "");
+    documentAsOptionalKey("http.farms.FARM.config", "path", "from http.config-pattern");
+    documentAsOptionalKey("http.farms.FARM.poundctl.program", "path", "");
+    documentAsOptionalKey("http.farms.FARM.poundctl.socket", "path", "");
+    documentAsOptionalKey(
+        "http.farms.FARM.materialise", STANDBY_SYNC_MODES, "from http.materialise");
+    documentAsOptionalKey("http.materialise", STANDBY_SYNC_MODES, "continuous");
+    documentAsOptionalKey("recent.conntrack", "auto, off or a path", "auto");
+    documentAsOptionalKey("recent.policies.GLOB.seconds", SECONDS, "");
+    documentAsOptionalKey("recent.materialise", STANDBY_SYNC_MODES, "continuous");
+    documentAsRequiredKey("nft.from-recent.MAP.seconds", SECONDS);
+    documentAsOptionalKey("nft.materialise", STANDBY_SYNC_MODES, "continuous");
+    documentAsOptionalKey("promotion.track-file", "path", "");
+    documentAsOptionalKey("promotion.notify-fifo", "path", "");
+    documentAsOptionalKey("promotion.instances", "list", "all instances");
+    documentAsOptionalKey(
         "promotion.follow-vip",
         "true or false",
         "true if promotion.vip or promotion.notify-fifo is set and promotion.track-file is not;"
             + " otherwise false");
-    overrideOptionalKey("files.sets.NAME.members", "list", "all balancers");
-    overrideOptionalKey("files.sets.NAME.check", COMMAND, "");
-    overrideOptionalKey("files.sets.NAME.reload", COMMAND, "");
-    overrideOptionalKey("files.sets.NAME.collect", "one of auto, by-hand", "auto");
-    overrideOptionalKey("data.min-free", "percentage, 0 % to 99 %", "10 %");
-    overrideOptionalKey("data.limit", "rate of at least 1 kB/s, or off", "50 MB/s");
-    overrideOptionalKey("data.sets.NAME.btrfs", "path", "");
+    documentAsOptionalKey("files.sets.NAME.members", "list", "all balancers");
+    documentAsOptionalKey("files.sets.NAME.check", COMMAND, "");
+    documentAsOptionalKey("files.sets.NAME.reload", COMMAND, "");
+    documentAsOptionalKey("files.sets.NAME.collect", "one of auto, by-hand", "auto");
+    documentAsOptionalKey("data.min-free", "percentage, 0 % to 99 %", "10 %");
+    documentAsOptionalKey("data.limit", "rate of at least 1 kB/s, or off", "50 MB/s");
+    documentAsOptionalKey("data.sets.NAME.btrfs", "path", "");
     for (HookEvent event : HookEvent.values()) {
-      overrideOptionalKey("hooks." + event.configKey(), COMMAND, "");
+      documentAsOptionalKey("hooks." + event.configKey(), COMMAND, "");
     }
-    overrideOptionalKey("metrics.listen", "HOST:PORT or off", "127.0.0.1:7780");
+    documentAsOptionalKey("metrics.listen", "HOST:PORT or off", "127.0.0.1:7780");
   }
 
-  static Map<String, KeySpec> all() {
+  static Map<String, KeySpec> overridesByConfigKey() {
     return Map.copyOf(new ConfigReferenceTypesAndDefaults().overrides);
   }
 
-  private void overrideOptionalKey(String path, String type, String defaultValue) {
+  private void documentAsOptionalKey(String path, String type, String defaultValue) {
     overrides.put(path, KeySpec.optionalKey(type, defaultValue));
   }
 
-  private void overrideRequiredKey(String path, String type) {
+  private void documentAsRequiredKey(String path, String type) {
     overrides.put(path, KeySpec.requiredKey(type));
   }
 }

@@ -134,7 +134,7 @@ final class ConfigSection implements KindSettings {
       return new ConfigSection(fullKeyPath(key), null, null, origin, problems, keyRecorder, values);
     }
     if (value instanceof ConfigObject found) {
-      ConfigObject before = unresolvedValue(key) instanceof ConfigObject same ? same : null;
+      ConfigObject before = valueBeforeSubstitution(key) instanceof ConfigObject same ? same : null;
       return new ConfigSection(
           fullKeyPath(key), found, before, found.origin(), problems, keyRecorder, values);
     }
@@ -146,7 +146,7 @@ final class ConfigSection implements KindSettings {
   @Override
   public String string(String key, String fallback) {
     keyRecorder.recordOptionalKey(fullKeyPath(key), "text", fallback);
-    return readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getString("v"));
+    return readOrDefaultAndRememberValue(key, fallback, () -> valueAsConfig(key).getString("v"));
   }
 
   @Override
@@ -165,15 +165,15 @@ final class ConfigSection implements KindSettings {
       addProblem(origin, key, "is missing");
       return "";
     }
-    return reportProblemIfSetToEmptyString(
-        key, readAndRecordEffectiveValue(key, "", () -> valueAsConfig(key).getString("v")));
+    return checkNotSetToEmptyString(
+        key, readOrDefaultAndRememberValue(key, "", () -> valueAsConfig(key).getString("v")));
   }
 
   /**
    * Returns the text, and records an error if the key is set to an empty string, as can happen with
    * an unset variable.
    */
-  private String reportProblemIfSetToEmptyString(String key, String text) {
+  private String checkNotSetToEmptyString(String key, String text) {
     if (text.isEmpty() && has(key)) {
       addProblem(originOf(key), key, "is empty");
     }
@@ -183,14 +183,14 @@ final class ConfigSection implements KindSettings {
   @Override
   public boolean bool(String key, boolean fallback) {
     keyRecorder.recordOptionalKey(fullKeyPath(key), "true or false", Boolean.toString(fallback));
-    return readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getBoolean("v"));
+    return readOrDefaultAndRememberValue(key, fallback, () -> valueAsConfig(key).getBoolean("v"));
   }
 
   @Override
   public int integer(String key, int fallback, int min, int max) {
     keyRecorder.recordOptionalKey(
         fullKeyPath(key), "number, " + min + " to " + max, Integer.toString(fallback));
-    int number = readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getInt("v"));
+    int number = readOrDefaultAndRememberValue(key, fallback, () -> valueAsConfig(key).getInt("v"));
     return checkRangeOrUseFallback(
         key, number, fallback, number >= min && number <= max, min + " and " + max);
   }
@@ -201,7 +201,8 @@ final class ConfigSection implements KindSettings {
         fullKeyPath(key),
         "size, " + SettingsReference.formatSize(min) + " to " + SettingsReference.formatSize(max),
         SettingsReference.formatSize(fallback));
-    long size = readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getBytes("v"));
+    long size =
+        readOrDefaultAndRememberValue(key, fallback, () -> valueAsConfig(key).getBytes("v"));
     return checkRangeOrUseFallback(
         key,
         size,
@@ -220,7 +221,7 @@ final class ConfigSection implements KindSettings {
             + SettingsReference.formatDuration(max),
         SettingsReference.formatDuration(fallback));
     Duration time =
-        readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getDuration("v"));
+        readOrDefaultAndRememberValue(key, fallback, () -> valueAsConfig(key).getDuration("v"));
     boolean fits = time.compareTo(min) >= 0 && time.compareTo(max) <= 0;
     return checkRangeOrUseFallback(
         key,
@@ -232,7 +233,7 @@ final class ConfigSection implements KindSettings {
 
   @Override
   public Path path(String key, String fallback) {
-    String text = reportProblemIfSetToEmptyString(key, string(key, fallback));
+    String text = checkNotSetToEmptyString(key, string(key, fallback));
     keyRecorder.recordOptionalKey(fullKeyPath(key), "path", fallback);
     try {
       return Path.of(text);
@@ -245,7 +246,8 @@ final class ConfigSection implements KindSettings {
   @Override
   public List<String> strings(String key, List<String> fallback) {
     keyRecorder.recordOptionalKey(fullKeyPath(key), "list", String.join(", ", fallback));
-    return readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getStringList("v"));
+    return readOrDefaultAndRememberValue(
+        key, fallback, () -> valueAsConfig(key).getStringList("v"));
   }
 
   /** Returns whether the value is {@code []}, as opposed to missing or of another type. */
@@ -257,7 +259,7 @@ final class ConfigSection implements KindSettings {
    * Reads a list of strings, treating a single string as a list of one. Returns an empty list if
    * the key is missing.
    */
-  List<String> stringOrList(String key) {
+  List<String> readStringOrStringList(String key) {
     ConfigValue value = value(key);
     boolean one = value != null && value.valueType() != ConfigValueType.LIST;
     return one ? List.of(string(key, "")) : strings(key, List.of());
@@ -328,7 +330,7 @@ final class ConfigSection implements KindSettings {
 
   private @Nullable ConfigValue value(String key) {
     known.add(key);
-    keyRecorder.recordLookup(fullKeyPath(key));
+    keyRecorder.recordKeyIfNotYetKnown(fullKeyPath(key));
     ConfigValue value = object == null ? null : object.get(key);
     return value == null || value.valueType() == ConfigValueType.NULL ? null : value;
   }
@@ -341,7 +343,7 @@ final class ConfigSection implements KindSettings {
     return value.atKey("v");
   }
 
-  private <T> T readAndRecordEffectiveValue(String key, T fallback, Supplier<T> read) {
+  private <T> T readOrDefaultAndRememberValue(String key, T fallback, Supplier<T> read) {
     T found = readOrDefault(key, fallback, read);
     values.put(
         fullKeyPath(key),
@@ -379,14 +381,14 @@ final class ConfigSection implements KindSettings {
   }
 
   private ConfigOrigin originOf(String key) {
-    ConfigValue value = unresolvedValue(key);
+    ConfigValue value = valueBeforeSubstitution(key);
     if (value == null) {
       value = object == null ? null : object.get(key);
     }
     return value == null ? origin : value.origin();
   }
 
-  private @Nullable ConfigValue unresolvedValue(String key) {
+  private @Nullable ConfigValue valueBeforeSubstitution(String key) {
     try {
       return unresolved == null ? null : unresolved.get(key);
     } catch (ConfigException.NotResolved e) {

@@ -34,7 +34,8 @@ final class ControlSection {
     Optional<String> group = readGroup(control, "group");
     Optional<String> viewers = readGroup(control, "viewers");
     Optional<String> secrets = readGroup(control, "secrets");
-    // Look up legacy-socket only to prevent an "unknown key" error. LegacySection reads its value.
+    // Look up legacy-socket only to prevent an "unknown key" error. LegacyCompatibilitySection
+    // reads its value.
     control.has("legacy-socket");
     control.reportUnknownKeys();
     return new Settings.Control(socket, permissions, group, viewers, secrets);

@@ -51,10 +51,10 @@ final class DatasetLocationValidator {
   }
 
   private void validateZfsLocations(Dataset dataset, ConfigSection section) {
-    boolean live = reserveZfsName(section, "zfs", dataset.liveLocation());
+    boolean live = validateAndRegisterZfsName(section, "zfs", dataset.liveLocation());
     boolean copies =
         !zfsCopies.add(dataset.replicaLocation())
-            || reserveZfsName(section, "copies", dataset.replicaLocation());
+            || validateAndRegisterZfsName(section, "copies", dataset.replicaLocation());
     if (live && copies) {
       String pool = dataset.liveLocation().substring(0, dataset.liveLocation().indexOf('/'));
       if (!dataset.replicaLocation().startsWith(pool + "/")) {
@@ -68,7 +68,7 @@ final class DatasetLocationValidator {
     }
   }
 
-  private boolean reserveZfsName(ConfigSection section, String key, String name) {
+  private boolean validateAndRegisterZfsName(ConfigSection section, String key, String name) {
     Optional<String> problem = findNameProblem(name);
     problem.ifPresentOrElse(
         why -> section.wrong(key, why), () -> datasets.put(section.qualifiedName(key), name));
@@ -104,13 +104,13 @@ final class DatasetLocationValidator {
   }
 
   private void validateBtrfsLocations(ConfigSection section) {
-    validateAndReserveConfiguredPath(section, "btrfs");
+    validateAndRegisterBtrfsPath(section, "btrfs");
     if (btrfsCopies.add(section.path("copies", ""))) {
-      validateAndReserveConfiguredPath(section, "copies");
+      validateAndRegisterBtrfsPath(section, "copies");
     }
   }
 
-  private void validateAndReserveConfiguredPath(ConfigSection section, String key) {
+  private void validateAndRegisterBtrfsPath(ConfigSection section, String key) {
     paths
         .validateAndRegisterReplicatedPath(
             section.qualifiedName(key), section.path(key, ""), Map.of())

@@ -159,7 +159,7 @@ final class FilesSection {
       String key,
       boolean replicatedOnThisMember,
       Map<String, Path> programPathsByKey) {
-    List<String> command = fileSetSection.stringOrList(key);
+    List<String> command = fileSetSection.readStringOrStringList(key);
     if (!fileSetSection.has(key)) {
       return List.of();
     }

@@ -20,7 +20,7 @@ final class HooksSection {
     for (HookEvent event : HookEvent.values()) {
       String key = event.configKey();
       if (hooks.has(key)) {
-        List<String> command = hooks.stringOrList(key);
+        List<String> command = hooks.readStringOrStringList(key);
         if (command.isEmpty() || command.get(0).isEmpty()) {
           hooks.wrong(
               key, "must be the path of a program, or a list of that path and its arguments");

@@ -56,12 +56,12 @@ final class PromotionSection {
     if (gate == Gate.STRICT && trackFile.isEmpty()) {
       promotion.wrong("gate", "is strict, which requires promotion.track-file");
     }
-    Following following = readVipFollowingSettings(promotion, vip, trackFile);
+    Following following = readLeaderFollowsVipSettings(promotion, vip, trackFile);
     promotion.reportUnknownKeys();
     return new Promotion(write, vip, trackFile, deadline, gate, following);
   }
 
-  private static Following readVipFollowingSettings(
+  private static Following readLeaderFollowsVipSettings(
       ConfigSection promotion, List<InetAddress> vip, Optional<Path> trackFile) {
     Optional<Path> fifo =
         promotion.has("notify-fifo")

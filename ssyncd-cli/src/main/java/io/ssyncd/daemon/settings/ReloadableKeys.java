@@ -23,7 +23,7 @@ public final class ReloadableKeys {
    * a restart. These are the keys below {@code follower}, {@code cluster.members}, and the section
    * of each record type, such as {@code http}.
    */
-  public static String reloadableReplicationKeysRegex() {
+  public static String regexForReloadableReplicationKeys() {
     return RecordKinds.readersByKind().keySet().stream()
         .map(Kind::word)
         .collect(Collectors.joining("|", "(follower|cluster\\.members|", ")\\..*"));
@@ -33,7 +33,7 @@ public final class ReloadableKeys {
    * Returns a regular expression for the reloadable keys of a file set that existed when the daemon
    * started.
    */
-  public static String reloadableFileSetKeysRegex(String name) {
+  public static String regexForReloadableKeysOfFileSet(String name) {
     return Pattern.quote(ConfigUtil.joinPath("files", "sets", name))
         + "\\.(check|reload|collect|only|exclude|settle|keep)";
   }
@@ -48,8 +48,8 @@ public final class ReloadableKeys {
             HOOKS,
             CONTROL,
             METRICS,
-            reloadableReplicationKeysRegex(),
-            reloadableFileSetKeysRegex("NAME"))
+            regexForReloadableReplicationKeys(),
+            regexForReloadableKeysOfFileSet("NAME"))
         .anyMatch(path::matches);
   }
 }

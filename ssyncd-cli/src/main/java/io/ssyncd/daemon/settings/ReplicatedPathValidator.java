@@ -74,7 +74,7 @@ final class ReplicatedPathValidator {
    *
    * @param description describes the file in error messages, after the words "must not contain"
    */
-  ReplicatedPathValidator excludeFileFromReplication(String description, Path file) {
+  ReplicatedPathValidator forbidReplicatingFile(String description, Path file) {
     protectedFiles.put(description, file.toAbsolutePath());
     return this;
   }
@@ -83,11 +83,10 @@ final class ReplicatedPathValidator {
    * Forbids every replicated directory from containing the cluster's TLS certificate, key or CA
    * file.
    */
-  ReplicatedPathValidator excludeTlsFilesFromReplication(LogConfig log) {
-    log.tls()
-        .ifPresent(tls -> excludeFileFromReplication("cluster.tls.certificate", tls.certificate()));
-    log.tls().ifPresent(tls -> excludeFileFromReplication("cluster.tls.key", tls.key()));
-    log.tls().ifPresent(tls -> excludeFileFromReplication("cluster.tls.ca", tls.ca()));
+  ReplicatedPathValidator forbidReplicatingTlsFiles(LogConfig log) {
+    log.tls().ifPresent(tls -> forbidReplicatingFile("cluster.tls.certificate", tls.certificate()));
+    log.tls().ifPresent(tls -> forbidReplicatingFile("cluster.tls.key", tls.key()));
+    log.tls().ifPresent(tls -> forbidReplicatingFile("cluster.tls.ca", tls.ca()));
     return this;
   }
 

@@ -24,22 +24,22 @@ final class SettingDescriptions {
     describePromotionKeys();
     describeFileSetKeys();
     describeDatasetKeys();
-    describeStandbySyncAndHookAndMetricsKeys();
+    describeFollowerHooksAndMetricsSections();
   }
 
   private SettingDescriptions() {}
 
-  static Map<String, String> all() {
+  static Map<String, String> descriptionsByConfigKey() {
     return Collections.unmodifiableMap(TEXTS);
   }
 
-  private static void add(String path, String text) {
+  private static void describeKey(String path, String text) {
     TEXTS.put(path, text);
   }
 
   private static void describeTopLevelKeys() {
-    add("node", "Sets this member's name. It must be one of the names in cluster.members.");
-    add(
+    describeKey("node", "Sets this member's name. It must be one of the names in cluster.members.");
+    describeKey(
         "data-dir",
         "Sets the directory for the Raft log and its snapshots, which need a few hundred MB. The"
             + " daemon creates the directory, and only the daemon's user can access it. Two daemons"
@@ -47,24 +47,24 @@ final class SettingDescriptions {
   }
 
   private static void describeControlSocketKeys() {
-    add(
+    describeKey(
         "control.socket",
         "Sets the Unix socket that ssyncdctl connects to. The daemon creates the socket's directory"
             + " if necessary.");
-    add(
+    describeKey(
         "control.mode",
         "Sets the permissions of the control socket. Every user who can connect can control the"
             + " cluster and delete the replicated sticky sessions.");
-    add(
+    describeKey(
         "control.group",
         "Names the group that owns the control socket and its directory. Users in this group can"
             + " run every command. Membership of this group does not let them see secret session"
             + " keys, such as those of Pound's BASIC sessions, which contain passwords.");
-    add(
+    describeKey(
         "control.viewers",
         "Names a group whose users can run only read-only commands. The daemon creates a separate"
             + " socket for this group next to control.socket.");
-    add(
+    describeKey(
         "control.secrets",
         "Names a group whose users can run every command and can also see, search for and save"
             + " secret session keys. A session key is secret if it may contain a password, as in"
@@ -73,62 +73,62 @@ final class SettingDescriptions {
   }
 
   private static void describeLegacyKeys() {
-    add(
+    describeKey(
         "control.legacy-socket",
         "Sets the Unix socket on which the daemon accepts commands from the legacy tool (the"
             + " ssyncdctl of the older C++ ssyncd), usually /tmp/ssyncd_path. Only the socket's"
             + " owner can connect. If this key is not set, the ssyncdctl of the C++ ssyncd cannot"
             + " control this daemon.");
-    add(
+    describeKey(
         "legacy.listen",
         "Sets the address on which the leader sends sessions, unencrypted, to standby balancers"
             + " that still run the older C++ ssyncd during a migration. The port must differ from"
             + " the Raft port. Required if the section legacy is present.");
-    add(
+    describeKey(
         "legacy.allow",
         "Lists the IP addresses or CIDR ranges that may connect to legacy.listen. Required if the"
             + " section legacy is present.");
   }
 
   private static void describeClusterKeys() {
-    add(
+    describeKey(
         "cluster.name",
         "Sets the cluster's name. Connections from members with a different cluster name are"
             + " refused.");
-    add(
+    describeKey(
         "cluster.members.NAME.address",
         "Sets the address on which the member NAME listens for Raft traffic. The section"
             + " cluster.members defines the membership only when the cluster first starts. Once the"
             + " cluster has started, editing that section does not change the membership. Use the"
             + " command ssyncdctl member to add or remove members.");
-    add(
+    describeKey(
         "cluster.members.NAME.witness",
         "Chooses whether the member NAME is a witness, which votes but never serves traffic. A"
             + " witness lets a cluster with two balancers keep its quorum when one fails.");
-    add(
+    describeKey(
         "cluster.election-timeout",
         "Sets how long followers wait without contact from the leader before they elect a new"
             + " leader.");
-    add(
+    describeKey(
         "cluster.heartbeat",
         "Sets the interval between the leader's heartbeats. It must be at most half of"
             + " cluster.election-timeout.");
-    add(
+    describeKey(
         "cluster.durability",
         "Controls when a member acknowledges a log entry. With the value fsync, the member waits"
             + " until the entry is on disk. With the value os, the member does not wait for the"
             + " disk. The value os is faster than fsync, but a power failure or kernel crash can"
             + " lose the latest entries.");
-    add(
+    describeKey(
         "cluster.min-free",
         "Sets the minimum free space on the file system of data-dir. If less space is free, the"
             + " member gives up leadership and stops replicating until space is freed. If less than"
             + " twice this amount is free, ssyncdctl status shows a warning.");
-    add(
+    describeKey(
         "cluster.allow",
         "Lists CIDR ranges, such as 10.0.0.0/24, that may connect to the Raft port in addition to"
             + " the members' own addresses.");
-    add(
+    describeKey(
         "cluster.key-file",
         "Names the file with the shared key that authenticates members when TLS is disabled."
             + " Without this key, any local user on a member's host can impersonate that member."
@@ -138,139 +138,139 @@ final class SettingDescriptions {
             + " restart the members one at a time, the leader last. During this procedure, a"
             + " cluster of three loses its quorum while the second member restarts. The two running"
             + " members cannot communicate then, because only one of them has the key.");
-    add(
+    describeKey(
         "cluster.digest-interval",
         "Sets how often the members compare digests of their replicated state to detect"
             + " differences. The comparison runs while the state is changing.");
-    add(
+    describeKey(
         "cluster.clock-limit",
         "Sets the largest tolerated difference between this host's clock and another member's"
             + " clock. If the difference is larger, ssyncdctl status shows a warning.");
-    add(
+    describeKey(
         "cluster.tls.enabled",
         "Chooses whether members use TLS. Without TLS, anyone with access to the network path can"
             + " read or forge sessions. The section cluster.tls may be omitted only if all members"
             + " use loopback addresses.");
-    add(
+    describeKey(
         "cluster.tls.certificate",
         "Names the file with this member's certificate in PEM format, as created by ssyncd tls"
             + " init. Required with TLS.");
-    add(
+    describeKey(
         "cluster.tls.key",
         "Names the file with this member's private key in PEM format. Only the daemon's user should"
             + " be able to read it. Required with TLS.");
-    add(
+    describeKey(
         "cluster.tls.ca",
         "Names the file with the certificate, in PEM format, of the CA that signed all members'"
             + " certificates. Required with TLS.");
   }
 
   private static void describePromotionKeys() {
-    add(
+    describeKey(
         "promotion.write",
         "Lists the kinds of replicated sessions that a new leader writes to its local Pound or"
             + " kernel: http (Pound), recent (xt_recent) and nft (nftables). The leader writes them"
             + " in the listed order, before it starts to replicate its own changes.");
-    add(
+    describeKey(
         "promotion.vip",
         "Lists the VIPs that receive client traffic. If this is set, the leader replicates its"
             + " local session changes only while it holds one of these VIPs.");
-    add(
+    describeKey(
         "promotion.track-file",
         "Sets the path of keepalived's track file. ssyncd writes a number to this file that says"
             + " how ready this member is to take over the VIP: 100 for ready, 50 for degraded and 0"
             + " for not ready. keepalived adds that number to its VRRP priority.");
-    add(
+    describeKey(
         "promotion.deadline",
         "Sets how long a new leader may take to write all replicated sessions to Pound and the"
             + " kernel. After this time, the leader reports itself as degraded and serves clients"
             + " with the sessions that it has written so far.");
-    add(
+    describeKey(
         "promotion.gate",
         "Selects the number that ssyncd writes to keepalived's track file while this member is not"
             + " ready to take over the VIP. With the value priority, ssyncd writes 0, so the member"
             + " can still get the VIP if no other member has a higher VRRP priority. With the value"
             + " strict, ssyncd writes -254, which puts keepalived into the FAULT state and keeps"
             + " the VIP away.");
-    add(
+    describeKey(
         "promotion.notify-fifo",
         "Names the FIFO to which keepalived writes the state changes of its VRRP instances. ssyncd"
             + " reads it to learn whether this host holds the VIP.");
-    add(
+    describeKey(
         "promotion.instances",
         "Lists the VRRP instances whose state changes ssyncd reads from promotion.notify-fifo."
             + " Other instances are ignored.");
-    add(
+    describeKey(
         "promotion.follow-vip",
         "Chooses whether a member requests leadership when it gets the VIP. The default is true if"
             + " promotion.vip or promotion.notify-fifo is set and promotion.track-file is not."
             + " Otherwise the default is false.");
-    add(
+    describeKey(
         "promotion.hold-down",
         "Sets how long a VIP that has flapped between hosts must stay on one host before Raft"
             + " leadership moves to that host.");
   }
 
   private static void describeFileSetKeys() {
-    add(
+    describeKey(
         "files.plain-text",
         "Chooses whether to allow file sets to be replicated between hosts without TLS. Anyone who"
             + " can capture that traffic can then read the files, including private keys.");
-    add(
+    describeKey(
         "files.sets.NAME.path",
         "Sets the directory that ssyncd keeps identical on all members that hold this file set. It"
             + " must not be a system directory such as /etc, and must not contain ssyncd's own"
             + " files.");
-    add(
+    describeKey(
         "files.sets.NAME.members",
         "Lists the members that keep a copy of this file set's directory.");
-    add(
+    describeKey(
         "files.sets.NAME.check",
         "Names a program that validates a new version of the file set and exits with 0 to accept"
             + " it. The program runs in its own mount namespace, so it sees the new files at the"
             + " file set's path while other processes still see the old ones. ssyncd installs the"
             + " new files only if no member's check program rejects them.");
-    add(
+    describeKey(
         "files.sets.NAME.reload",
         "Names a program that ssyncd runs after the files have changed, to make a service such as a"
             + " proxy reload them. The program runs on one member at a time, and on the VIP holder"
             + " last.");
-    add(
+    describeKey(
         "files.sets.NAME.collect",
         "Chooses how local edits to the file set are published to the other members. With the value"
             + " auto, ssyncd publishes the edits automatically. With the value by-hand, ssyncd"
             + " reports the edits, and you publish them with ssyncdctl files write.");
-    add(
+    describeKey(
         "files.sets.NAME.only",
         "Limits replication to the files and directories that match these patterns. The patterns"
             + " apply to names directly inside the file set's path; * and ? are wildcards. If this"
             + " is set, ssyncd neither replicates nor changes anything else in the directory.");
-    add(
+    describeKey(
         "files.sets.NAME.exclude",
         "Lists patterns for file names or relative paths that are not replicated; * and ? are"
             + " wildcards. Editors' temporary files are always excluded.");
-    add(
+    describeKey(
         "files.sets.NAME.settle",
         "Sets how long the file set's directory must stay unchanged before ssyncd publishes local"
             + " edits to the other members.");
-    add(
+    describeKey(
         "files.sets.NAME.keep",
         "Sets the number of published versions of the file set to keep for comparison and"
             + " rollback.");
   }
 
   private static void describeDatasetKeys() {
-    add(
+    describeKey(
         "data.port",
         "Sets the TCP port on which this member serves datasets to the other balancers. The daemon"
             + " listens on the same IP address as for Raft traffic.");
-    add(
+    describeKey(
         "data.every",
         "Sets how often the leader takes a snapshot of each ZFS or btrfs dataset that has changed."
             + " Command output calls such a snapshot a generation.");
     List<String> periods = List.of("seconds", "minutes", "hours", "days");
     for (String each : periods) {
-      add(
+      describeKey(
           "data.keep." + each,
           "Sets the number of "
               + each
@@ -281,61 +281,61 @@ final class SettingDescriptions {
               + each
               + " in which a snapshot was taken.");
     }
-    add(
+    describeKey(
         "data.away",
         "Sets how long a member can be unreachable and still update its dataset replicas by an"
             + " incremental transfer instead of a full one.");
-    add(
+    describeKey(
         "data.min-free",
         "Sets the minimum free space in the ZFS pool or btrfs file system that holds a dataset. If"
             + " less space is free, ssyncd first deletes old dataset snapshots and then stops"
             + " creating new ones.");
-    add(
+    describeKey(
         "data.limit",
         "Sets the bandwidth limit for the dataset snapshots that this member downloads, summed over"
             + " all datasets.");
-    add(
+    describeKey(
         "data.streams",
         "Sets the number of datasets that this member downloads from other members in parallel.");
-    add(
+    describeKey(
         "data.sets.NAME.zfs",
         "Names the ZFS dataset to replicate, including its children. Applications use this dataset"
             + " on the leader. It must not be the root of a pool. Each dataset needs either the key"
             + " zfs or the key btrfs.");
-    add(
+    describeKey(
         "data.sets.NAME.btrfs",
         "Names the btrfs subvolume to replicate. It must not contain ssyncd's own files. Each"
             + " dataset needs either the key zfs or the key btrfs.");
-    add(
+    describeKey(
         "data.sets.NAME.copies",
         "Sets where ssyncd stores this dataset's replica and snapshots: a ZFS dataset in the same"
             + " pool, or a directory on the same btrfs mount. ssyncd creates it if necessary."
             + " Several datasets can share this location.");
-    add(
+    describeKey(
         "data.sets.NAME.unreplicated",
         "Lists the mount points and nested subvolumes inside the dataset that you do not need"
             + " replicated. Give each path relative to the dataset. An unlisted mount point or"
             + " nested subvolume raises the warning data-nested.");
   }
 
-  private static void describeStandbySyncAndHookAndMetricsKeys() {
-    add(
+  private static void describeFollowerHooksAndMetricsSections() {
+    describeKey(
         "follower.cpu-percent",
         "Sets the CPU limit for standby sync (a follower's continuous writes to Pound and the"
             + " kernel), in percent of one core.");
     for (HookEvent event : HookEvent.values()) {
-      add("hooks." + event.configKey(), "Runs " + describeTrigger(event) + ".");
+      describeKey("hooks." + event.configKey(), "Runs " + describeWhenHookRuns(event) + ".");
     }
-    add(
+    describeKey(
         "hooks.timeout",
         "Sets how long a hook may run before ssyncd kills it and its child processes.");
-    add(
+    describeKey(
         "metrics.listen",
         "Sets the address on which to serve Prometheus metrics and the status page. The value off"
             + " disables both.");
   }
 
-  private static String describeTrigger(HookEvent event) {
+  private static String describeWhenHookRuns(HookEvent event) {
     return switch (event) {
       case FOLLOWER -> "when this member becomes a follower, including at startup";
       case ELECTED -> "when this member is elected leader";

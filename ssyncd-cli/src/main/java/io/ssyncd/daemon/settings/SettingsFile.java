@@ -161,7 +161,7 @@ public final class SettingsFile {
     HookConfig hooks = HooksSection.read(ssyncd.section("hooks"));
     Optional<InetSocketAddress> metrics = readMetricsAddress(ssyncd.section("metrics"));
     Settings.Legacy legacy =
-        LegacySection.read(
+        LegacyCompatibilitySection.read(
             ssyncd.section("legacy"), ssyncd.section("control"), log.orElse(null), warnings);
     ConfigSection files = ssyncd.section("files");
     ConfigSection data = ssyncd.section("data");
@@ -174,7 +174,7 @@ public final class SettingsFile {
         sets = Optional.of(new FilesSection(log.orElse(null), pathValidator, warnings).read(files));
       }
       if (data.present()) {
-        datasets = Optional.of(DataSection.read(data, log.orElse(null), pathValidator));
+        datasets = Optional.of(DatasetsSection.read(data, log.orElse(null), pathValidator));
       }
     }
     ssyncd.reportUnknownKeys();
@@ -197,7 +197,7 @@ public final class SettingsFile {
             logConfig,
             kinds.values().stream().flatMap(kind -> kind.feeds().stream()).toList(),
             promotion,
-            Limits.of(mapByKind(kinds, RecordKindSection::maxRecords)),
+            Limits.of(extractSettingPerRecordKind(kinds, RecordKindSection::maxRecords)),
             digestEvery,
             buildStandbySyncConfig(kinds, cpuPercent),
             clockLimit,
@@ -227,18 +227,17 @@ public final class SettingsFile {
       HookConfig hooks,
       List<EndpointFactory> endpoints) {
     ReplicatedPathValidator pathValidator =
-        new ReplicatedPathValidator(dataDir)
-            .excludeFileFromReplication("the configuration file", file);
-    log.ifPresent(pathValidator::excludeTlsFilesFromReplication);
+        new ReplicatedPathValidator(dataDir).forbidReplicatingFile("the configuration file", file);
+    log.ifPresent(pathValidator::forbidReplicatingTlsFiles);
     ConfigSection cluster = ssyncd.section("cluster");
     if (cluster.has("key-file")) {
-      pathValidator.excludeFileFromReplication("cluster.key-file", cluster.path("key-file", ""));
+      pathValidator.forbidReplicatingFile("cluster.key-file", cluster.path("key-file", ""));
     }
     hooks
         .commands()
         .forEach(
             (on, run) ->
-                pathValidator.excludeFileFromReplication(
+                pathValidator.forbidReplicatingFile(
                     "hooks." + on.configKey(), Path.of(run.get(0))));
     for (EndpointFactory endpoint : endpoints) {
       endpoint
@@ -247,14 +246,14 @@ public final class SettingsFile {
               (name, at) -> {
                 Path program = Path.of(at);
                 if (Files.isRegularFile(program) && Files.isExecutable(program)) {
-                  pathValidator.excludeFileFromReplication(name, program);
+                  pathValidator.forbidReplicatingFile(name, program);
                 }
               });
     }
     return pathValidator;
   }
 
-  private static <T> Map<Kind, T> mapByKind(
+  private static <T> Map<Kind, T> extractSettingPerRecordKind(
       SortedMap<Kind, RecordKindSection> kinds, Function<RecordKindSection, T> getter) {
     Map<Kind, T> each = new TreeMap<>();
     kinds.forEach((kind, section) -> each.put(kind, getter.apply(section)));
@@ -275,7 +274,7 @@ public final class SettingsFile {
     return new NodeConfig.Materialise(
         continuous,
         exceptions,
-        mapByKind(kinds, RecordKindSection::standbySyncInterval),
+        extractSettingPerRecordKind(kinds, RecordKindSection::standbySyncInterval),
         cpuPercent);
   }
 

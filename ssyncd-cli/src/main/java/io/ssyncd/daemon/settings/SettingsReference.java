@@ -40,9 +40,9 @@ public final class SettingsReference {
   /** Returns all configuration keys, in the order of {@link SettingDescriptions}. */
   public static List<Setting> all() {
     Map<String, ConfigReferenceKeyRecorder.KeySpec> keySpecs = keysReadByParser();
-    keySpecs.putAll(ConfigReferenceTypesAndDefaults.all());
+    keySpecs.putAll(ConfigReferenceTypesAndDefaults.overridesByConfigKey());
     List<Setting> all = new ArrayList<>();
-    SettingDescriptions.all()
+    SettingDescriptions.descriptionsByConfigKey()
         .forEach(
             (path, text) -> {
               ConfigReferenceKeyRecorder.KeySpec spec = keySpecs.get(path);
@@ -66,7 +66,7 @@ public final class SettingsReference {
     }
     SettingsFile.recordKeysReadByParser(file.root(), keys);
     Map<String, ConfigReferenceKeyRecorder.KeySpec> keySpecs = new java.util.TreeMap<>();
-    keys.leafKeys()
+    keys.recordedKeysExceptSections()
         .forEach((path, spec) -> keySpecs.put(path.replaceFirst("^ssyncd\\.", ""), spec));
     keySpecs.remove("ssyncd");
     return keySpecs;

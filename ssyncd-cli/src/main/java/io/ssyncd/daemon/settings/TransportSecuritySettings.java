@@ -79,7 +79,7 @@ final class TransportSecuritySettings {
       return read;
     }
     tls.reportUnknownKeys();
-    validateUnencryptedTransport(cluster, tls.present(), members);
+    rejectOrWarnAboutUnencryptedTransport(cluster, tls.present(), members);
     return Optional.empty();
   }
 
@@ -123,7 +123,7 @@ final class TransportSecuritySettings {
     }
   }
 
-  private void validateUnencryptedTransport(
+  private void rejectOrWarnAboutUnencryptedTransport(
       ConfigSection cluster,
       boolean tlsSectionPresent,
       SortedMap<String, LogConfig.MemberAddress> members) {

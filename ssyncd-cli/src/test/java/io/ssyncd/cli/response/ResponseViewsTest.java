@@ -19,12 +19,12 @@ class ResponseViewsTest {
     assertThat(status.leader()).isEmpty();
     assertThat(status.term()).isZero();
     assertThat(status.hasQuorum()).isFalse();
-    assertThat(status.lastStateChangeTime()).isEqualTo("-");
+    assertThat(status.lastLifecycleStateChangeTime()).isEqualTo("-");
     assertThat(status.members()).isEmpty();
     assertThat(status.standbySyncStatuses()).isEmpty();
-    assertThat(status.recordCounts()).isEmpty();
+    assertThat(status.recordCountsByKindThenFarmOrTable()).isEmpty();
     assertThat(status.keepalived().vipLocation()).isEqualTo("unwatched");
-    assertThat(status.localWriteStatusAt(3).hasLastWriteError()).isFalse();
+    assertThat(status.localWriteStatusForIngestStatus(3).hasLastWriteError()).isFalse();
   }
 
   @Test
@@ -32,8 +32,8 @@ class ResponseViewsTest {
     MemberView member = new MemberView(json("{'name':'lb1','state':null,'lagMs':null}"));
     assertThat(member.isVoter()).isTrue();
     assertThat(member.hasReadinessReport()).isFalse();
-    assertThat(member.readinessReport().components()).isEmpty();
-    assertThat(member.state()).isEqualTo("-");
+    assertThat(member.readinessReport().readinessPerComponent()).isEmpty();
+    assertThat(member.lifecycleState()).isEqualTo("-");
     assertThat(member.lagMs()).isEmpty();
   }
 

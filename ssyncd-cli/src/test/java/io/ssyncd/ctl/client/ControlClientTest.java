@@ -34,7 +34,7 @@ class ControlClientTest {
       assertThat(stopped.isOpen()).isTrue();
       ControlException failure = failure(path);
       assertThat(failure.exitCode()).isEqualTo(ExitCode.TRY_AGAIN);
-      assertThat(failure.code()).isEqualTo("no-answer");
+      assertThat(failure.errorCode()).isEqualTo("no-answer");
       assertThat(failure).hasMessageContaining("s.sock");
     }
   }

@@ -243,7 +243,7 @@ class LayoutsTest {
     assertThat(
             TopScreenFormatter.format(
                 new TopResponse(top),
-                ReplicationRates.computeFromSamples(new TopResponse(top), new TopResponse(top)),
+                ReplicationRates.betweenTopResponses(new TopResponse(top), new TopResponse(top)),
                 24))
         .containsPattern("nft \\(all maps\\) +100 ")
         .contains(" MARK ");
@@ -324,13 +324,15 @@ class LayoutsTest {
         .startsWith("AT RISK: 2 of 3");
     assertThat(
             StatusSummary.describeReplicaConsistency(
-                new StatusResponse(three), ColumnText::abbreviateName))
+                new StatusResponse(three), ColumnText::abbreviateNameForUseInSentence))
         .isEqualTo("NOT IN SYNC: cannot reach lb3");
 
     ((ObjectNode) three.path("members").get(1)).put("reachable", false);
     three.put("quorum", false).putNull("leader");
     assertThat(StatusSummary.describeQuorum(new StatusResponse(three))).startsWith("LOST: 1 of 3");
-    assertThat(StatusSummary.describeLeader(new StatusResponse(three), ColumnText::abbreviateName))
+    assertThat(
+            StatusSummary.describeLeader(
+                new StatusResponse(three), ColumnText::abbreviateNameForUseInSentence))
         .startsWith("NONE");
     assertThat(StatusSummary.describeQuorum(new StatusResponse(healthyStatus(2, 0))))
         .startsWith("AT RISK");
@@ -368,7 +370,7 @@ class LayoutsTest {
 
     assertThat(
             StatusSummary.describeReplicaConsistency(
-                new StatusResponse(status), ColumnText::abbreviateName))
+                new StatusResponse(status), ColumnText::abbreviateNameForUseInSentence))
         .contains("lb2")
         .doesNotContain("NOT IN SYNC");
   }
@@ -453,7 +455,7 @@ class LayoutsTest {
     later.put("at", NOW.plusSeconds(2).toString()).put("appliedIndex", 932);
     ((ObjectNode) later.path("feeds").get(0)).put("events", 32);
     ReplicationRates rates =
-        ReplicationRates.computeFromSamples(new TopResponse(top), new TopResponse(later));
+        ReplicationRates.betweenTopResponses(new TopResponse(top), new TopResponse(later));
 
     String text = TopScreenFormatter.format(new TopResponse(later), rates, 24);
     assertThat(text.lines()).hasSizeLessThanOrEqualTo(24);
@@ -473,7 +475,7 @@ class LayoutsTest {
     after.putArray("feeds");
 
     assertThat(
-            ReplicationRates.computeFromSamples(new TopResponse(before), new TopResponse(after))
+            ReplicationRates.betweenTopResponses(new TopResponse(before), new TopResponse(after))
                 .logEntriesPerSecond())
         .isZero();
   }

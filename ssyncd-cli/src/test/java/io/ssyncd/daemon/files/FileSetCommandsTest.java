@@ -352,13 +352,13 @@ class FileSetCommandsTest {
             List.of("x"),
             Duration.ofSeconds(2),
             3);
-    part.reconfigure(before, List.of(next));
+    part.applyReloadedFileSetSettings(before, List.of(next));
     assertThat(sets.set.path()).isEqualTo(before.path());
     assertThat(sets.set.members()).isEqualTo(before.members());
     assertThat(sets.set.check()).containsExactly("/bin/true");
     assertThat(sets.set.keep()).isEqualTo(3);
 
-    assertThatThrownBy(() -> part.reconfigure(before, List.of()))
+    assertThatThrownBy(() -> part.applyReloadedFileSetSettings(before, List.of()))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("restart");
   }

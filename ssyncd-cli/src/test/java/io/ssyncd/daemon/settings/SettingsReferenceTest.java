@@ -13,10 +13,10 @@ import org.junit.jupiter.api.Test;
 class SettingsReferenceTest {
   @Test
   void everySettingHasADescription() {
-    assertThat(SettingDescriptions.all().keySet())
+    assertThat(SettingDescriptions.descriptionsByConfigKey().keySet())
         .as("keys of SettingDescriptions, and keys that the daemon asks a file for")
         .containsExactlyInAnyOrderElementsOf(SettingsReference.keysReadByParser().keySet());
-    assertThat(SettingDescriptions.all().values())
+    assertThat(SettingDescriptions.descriptionsByConfigKey().values())
         .allSatisfy(text -> assertThat(text).hasSizeGreaterThan(10).matches(".*[.,]"));
   }
 
@@ -62,9 +62,10 @@ class SettingsReferenceTest {
   void documentedDefaultsMatchActualDefaults() throws SettingsException {
     String minimal = "ssyncd { node = a, cluster.members.a.address = \"127.0.0.1:1\", data {} }";
     Map<String, String> used = SettingsFile.parse(minimal, "test").values();
-    assertThat(keys().keySet()).containsAll(ConfigReferenceTypesAndDefaults.all().keySet());
+    assertThat(keys().keySet())
+        .containsAll(ConfigReferenceTypesAndDefaults.overridesByConfigKey().keySet());
     assertThat(
-            ConfigReferenceTypesAndDefaults.all().keySet().stream()
+            ConfigReferenceTypesAndDefaults.overridesByConfigKey().keySet().stream()
                 .filter(used::containsKey)
                 .filter(key -> !key.startsWith("promotion.")))
         .contains("control.mode", "data.limit", "metrics.listen", "nft.materialise")

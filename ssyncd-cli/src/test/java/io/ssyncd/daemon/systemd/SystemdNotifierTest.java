@@ -31,10 +31,11 @@ class SystemdNotifierTest {
       assertThat(notifySocket.receive())
           .containsExactly("EXTEND_TIMEOUT_USEC=30000000", "STATUS=starting");
       systemd.setStatusSupplier(() -> RUNS);
-      assertThat(notifySocket.receiveUntil("READY=1"))
+      assertThat(notifySocket.receiveUntilDatagramContains("READY=1"))
           .containsExactly("READY=1", "STATUS=follows lb1\\x0a\\x1b[m");
       systemd.notifyStopping();
-      assertThat(notifySocket.receiveUntil("STOPPING=1")).contains("STATUS=stopping");
+      assertThat(notifySocket.receiveUntilDatagramContains("STOPPING=1"))
+          .contains("STATUS=stopping");
     }
   }
 
@@ -45,7 +46,7 @@ class SystemdNotifierTest {
     try (SystemdSocket notifySocket = new SystemdSocket("@" + name);
         SystemdNotifier systemd = SystemdNotifier.start(Map.of("NOTIFY_SOCKET", "@" + name))) {
       systemd.setStatusSupplier(() -> RUNS);
-      assertThat(notifySocket.receiveUntil("READY=1")).isNotEmpty();
+      assertThat(notifySocket.receiveUntilDatagramContains("READY=1")).isNotEmpty();
     }
   }
 
@@ -58,10 +59,10 @@ class SystemdNotifierTest {
     try (SystemdSocket notifySocket = new SystemdSocket(socket.toString());
         SystemdNotifier systemd = SystemdNotifier.start(environment)) {
       systemd.setStatusSupplier(now::get);
-      assertThat(notifySocket.receiveUntil("READY=1")).contains("WATCHDOG=1");
+      assertThat(notifySocket.receiveUntilDatagramContains("READY=1")).contains("WATCHDOG=1");
       assertThat(notifySocket.receive()).containsExactly("WATCHDOG=1");
       now.set(HANGS);
-      assertThat(notifySocket.receiveUntil("STATUS=stands still"))
+      assertThat(notifySocket.receiveUntilDatagramContains("STATUS=stands still"))
           .containsExactly("STATUS=stands still");
       now.set(RUNS);
       assertThat(notifySocket.receive()).contains("WATCHDOG=1");
@@ -80,7 +81,7 @@ class SystemdNotifierTest {
     try (SystemdSocket notifySocket = new SystemdSocket(socket.toString());
         SystemdNotifier systemd = SystemdNotifier.start(environment)) {
       systemd.setStatusSupplier(() -> RUNS);
-      assertThat(notifySocket.receiveUntil("READY=1")).doesNotContain("WATCHDOG=1");
+      assertThat(notifySocket.receiveUntilDatagramContains("READY=1")).doesNotContain("WATCHDOG=1");
     }
   }
 

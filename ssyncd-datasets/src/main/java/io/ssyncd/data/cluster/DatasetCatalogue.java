@@ -86,7 +86,7 @@ record DatasetCatalogue(
    * retained snapshots, plus already pruned snapshots that a replica still needs as the base of an
    * incremental transfer.
    */
-  Stream<Generation> snapshotsInLiveDatasetHistory() {
+  Stream<Generation> retainedSnapshotsAndIncrementalBases() {
     return Stream.concat(
         generations.stream(), replicas.values().stream().flatMap(ReplicaState::incrementalBases));
   }
@@ -151,7 +151,7 @@ record DatasetCatalogue(
       @Nullable Generation offeredGeneration,
       long nowMs) {
     Generation known =
-        snapshotsInLiveDatasetHistory()
+        retainedSnapshotsAndIncrementalBases()
             .filter(
                 each -> newestComplete != null && each.snapshot().equals(newestComplete.snapshot()))
             .findFirst()
@@ -251,7 +251,7 @@ record DatasetCatalogue(
         }
       }
     }
-    Set<GenerationName> wanted = config.retention().selectRetained(generations);
+    Set<GenerationName> wanted = config.retention().selectSnapshotsToKeep(generations);
     for (int i = generations.size() - 1;
         i >= 0 && needed.size() < SnapshotRetention.MAX_GENERATIONS;
         i--) {

@@ -44,7 +44,7 @@ final class DatasetCatalogueTable {
 
   static byte[] encodeLogEntry(
       String datasetName, @Nullable DatasetCatalogue expected, DatasetCatalogue next) {
-    return DatasetCodec.encodeMessage(
+    return DatasetCodec.encodeWithFormatByte(
         out -> {
           out.writeUTF(datasetName);
           out.writeLong(digestOf(expected));
@@ -83,7 +83,7 @@ final class DatasetCatalogueTable {
 
   byte[] encodeForRaftSnapshot() {
     SortedMap<String, DatasetCatalogue> now = catalogues;
-    return DatasetCodec.encodeMessage(
+    return DatasetCodec.encodeWithFormatByte(
         out -> {
           out.writeByte(now.size());
           for (Map.Entry<String, DatasetCatalogue> set : now.entrySet()) {
@@ -109,7 +109,7 @@ final class DatasetCatalogueTable {
   private static long digestOf(@Nullable DatasetCatalogue catalogue) {
     return catalogue == null
         ? 0
-        : hash(DatasetCodec.encodeMessage(out -> DatasetCodec.write(out, catalogue)));
+        : hash(DatasetCodec.encodeWithFormatByte(out -> DatasetCodec.write(out, catalogue)));
   }
 
   private static long hash(byte[] bytes) {

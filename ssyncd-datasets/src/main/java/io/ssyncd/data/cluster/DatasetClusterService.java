@@ -1,7 +1,7 @@
 package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.Dataset;
-import io.ssyncd.data.DatasetApplicationControl;
+import io.ssyncd.data.DatasetApplicationLifecycle;
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.DatasetReplicationConfig;
@@ -41,7 +41,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   private final DatasetReplicationConfig config;
   private final LogConfig logConfig;
   private final Function<Dataset, DatasetDriver> drivers;
-  private final DatasetApplicationControl applications;
+  private final DatasetApplicationLifecycle applications;
   private final DatasetCatalogueTable table = new DatasetCatalogueTable();
   private volatile @Nullable DatasetSupervisor supervisor;
 
@@ -54,7 +54,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
       DatasetReplicationConfig config,
       LogConfig logConfig,
       Function<Dataset, DatasetDriver> drivers,
-      DatasetApplicationControl applications) {
+      DatasetApplicationLifecycle applications) {
     this.config = config;
     this.logConfig = logConfig;
     this.drivers = drivers;
@@ -74,7 +74,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   public void start(ClusterLink link) {
     supervisor =
         new DatasetSupervisor(
-            new DatasetClusterAccess(config, logConfig, link, table),
+            new DatasetLogAndPeerAccess(config, logConfig, link, table),
             logConfig.self().witness() ? List.of() : config.sets(),
             drivers,
             applications);
@@ -202,7 +202,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public Outcome apply(long index, byte[] entry) {
-    return table.apply(entry, requireRunningSupervisor().cluster.epoch());
+    return table.apply(entry, requireRunningSupervisor().cluster.currentLeaderEpoch());
   }
 
   @Override

@@ -48,7 +48,7 @@ final class DatasetCodec {
     void write(DataOutput out) throws IOException;
   }
 
-  static byte[] encodeMessage(DatasetFieldWriter fields) {
+  static byte[] encodeWithFormatByte(DatasetFieldWriter fields) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     bytes.write(FORMAT);
     try {
@@ -102,10 +102,10 @@ final class DatasetCodec {
     out.writeLong(generation.totalWrittenBytes());
   }
 
-  static void write(DataOutput out, List<SnapshotOffer.DatasetOrSubvolume> parts)
+  static void write(DataOutput out, List<SnapshotOffer.DatasetOrSubvolume> datasetsOrSubvolumes)
       throws IOException {
-    out.writeShort(parts.size());
-    for (SnapshotOffer.DatasetOrSubvolume part : parts) {
+    out.writeShort(datasetsOrSubvolumes.size());
+    for (SnapshotOffer.DatasetOrSubvolume part : datasetsOrSubvolumes) {
       out.writeUTF(part.path());
       out.writeUTF(part.id());
       out.writeShort(part.incrementalBaseIds().size());

@@ -1,6 +1,6 @@
 package io.ssyncd.data.cluster;
 
-import io.ssyncd.data.DatasetApplicationControl;
+import io.ssyncd.data.DatasetApplicationLifecycle;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.Generation;
 import io.ssyncd.node.WriteOrder;
@@ -30,10 +30,10 @@ final class DatasetLeader {
   private static final Duration PROMOTION_TIMEOUT = Duration.ofSeconds(10);
 
   private final String name;
-  private final DatasetClusterAccess cluster;
+  private final DatasetLogAndPeerAccess cluster;
   private final LocalDataset local;
   private final DatasetReplicaUpdater replicaUpdater;
-  private final DatasetApplicationControl applications;
+  private final DatasetApplicationLifecycle applications;
   private final LocalDatasetState state;
   private volatile @Nullable LeadershipTerm latestTerm;
 
@@ -55,10 +55,10 @@ final class DatasetLeader {
   record LeadershipTerm(long epoch, WriteOrder.Fence fence, CompletableFuture<Void> ready) {}
 
   DatasetLeader(
-      DatasetClusterAccess cluster,
+      DatasetLogAndPeerAccess cluster,
       LocalDataset local,
       DatasetReplicaUpdater replicaUpdater,
-      DatasetApplicationControl applications,
+      DatasetApplicationLifecycle applications,
       LocalDatasetState state) {
     this.name = local.name;
     this.cluster = cluster;
@@ -141,7 +141,7 @@ final class DatasetLeader {
   }
 
   /** Takes a snapshot on request, outside the periodic schedule, and records it in the Raft log. */
-  DatasetSnapshotResponse takeSnapshotOnRequest() throws IOException {
+  DatasetSnapshotResponse takeUnscheduledSnapshot() throws IOException {
     Generation captured =
         takeAndCommitSnapshot(awaitLeadershipTermOrThrow(), DatasetSyncUrgency.FORCED);
     // Refresh the disk status now, so that a warning about unreplicated mounts or subvolumes
@@ -156,7 +156,7 @@ final class DatasetLeader {
    *
    * @return the newest snapshot generation, which is the previous one if the data has not changed
    */
-  Generation takeAndCommitSnapshot(LeadershipTerm term, DatasetSyncUrgency mode)
+  Generation takeAndCommitSnapshot(LeadershipTerm term, DatasetSyncUrgency urgency)
       throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     if (catalogue.epoch() == term.epoch()
@@ -171,7 +171,7 @@ final class DatasetLeader {
               + " --force");
     }
     if (state.liveEpoch != term.epoch()) {
-      catalogue = takeOver(catalogue, term.epoch());
+      catalogue = startOrResumeDatasetTakeover(catalogue, term.epoch());
       log.info("Dataset {} is live (writable) on this member: {}.", name, catalogue.origin());
       state.liveEpoch = term.epoch();
       state.hasData = true;
@@ -183,12 +183,12 @@ final class DatasetLeader {
       // would otherwise not be replicated.
       local.disk.makeAvailableToApplications(term.epoch());
     }
-    if (mode == DatasetSyncUrgency.ROUTINE) {
+    if (urgency == DatasetSyncUrgency.ROUTINE) {
       local.requireFreeSpace(catalogue, cluster::isReachableNonWitness);
     }
     DatasetCatalogue next =
         catalogue
-            .withNewestGeneration(local.snapshotIfChanged(catalogue, mode))
+            .withNewestGeneration(local.snapshotIfChanged(catalogue, urgency))
             .withRetentionPolicyApplied(
                 cluster.config, cluster.nonWitnessMembers(), System.currentTimeMillis());
     cluster.commitCatalogueToRaftLog(name, catalogue, next);
@@ -196,8 +196,9 @@ final class DatasetLeader {
     return next.newestGeneration();
   }
 
-  private DatasetCatalogue takeOver(DatasetCatalogue catalogue, long epoch) throws IOException {
-    if (takeover == null || !takeover.wasStartedWithCatalogue(catalogue)) {
+  private DatasetCatalogue startOrResumeDatasetTakeover(DatasetCatalogue catalogue, long epoch)
+      throws IOException {
+    if (takeover == null || !takeover.isBasedOnCatalogue(catalogue)) {
       takeover = new DatasetTakeover(cluster, local, replicaUpdater, catalogue);
     }
     try {

@@ -40,7 +40,7 @@ record DatasetMemberStatus(int port, SortedMap<String, LocalCopyState> stateByDa
 
   Bytes encode() {
     return Bytes.of(
-        DatasetCodec.encodeMessage(
+        DatasetCodec.encodeWithFormatByte(
             out -> {
               out.writeShort(port);
               out.writeByte(stateByDatasetName.size());

@@ -10,7 +10,7 @@ import java.time.Duration;
  * Thread-safe, and never accesses the disk.
  */
 final class DatasetReadiness {
-  private final DatasetClusterAccess cluster;
+  private final DatasetLogAndPeerAccess cluster;
   private final DatasetReplicaUpdater replicaUpdater;
   private final LocalDatasetState state;
 
@@ -21,7 +21,9 @@ final class DatasetReadiness {
   private final ReplicaAgeCheck ageCheck;
 
   DatasetReadiness(
-      DatasetClusterAccess cluster, DatasetReplicaUpdater replicaUpdater, LocalDatasetState state) {
+      DatasetLogAndPeerAccess cluster,
+      DatasetReplicaUpdater replicaUpdater,
+      LocalDatasetState state) {
     this.cluster = cluster;
     this.replicaUpdater = replicaUpdater;
     this.state = state;
@@ -35,12 +37,13 @@ final class DatasetReadiness {
    * @param leaderHasUnreplicatedParts whether the leader's copy has nested mounts or subvolumes
    *     that are not replicated
    */
-  Readiness evaluate(DatasetCatalogue catalogue, boolean leaderHasUnreplicatedParts) {
+  Readiness evaluateFailoverReadiness(
+      DatasetCatalogue catalogue, boolean leaderHasUnreplicatedParts) {
     Exception lastFailure = state.failure;
     Readiness replicaReadiness;
     synchronized (ageCheck) {
       replicaReadiness =
-          ageCheck.evaluate(
+          ageCheck.evaluateFailoverReadiness(
               catalogue,
               cluster.self,
               replicaUpdater.pulledBytes.sum(),
@@ -62,7 +65,7 @@ final class DatasetReadiness {
     }
     if (!catalogue.liveMember().equals(cluster.self)) {
       if (!state.diskStatus.promotionBlockers().isEmpty()
-          || (lastFailure != null && replicaUpdater.hasFailedToPrepareLocalDisk())) {
+          || (lastFailure != null && replicaUpdater.hasFailedToClearLivePathOrRollBack())) {
         return Readiness.unavailable(
             "the dataset would fail to go live (become writable) if this member became leader"
                 + " (data-failed)");

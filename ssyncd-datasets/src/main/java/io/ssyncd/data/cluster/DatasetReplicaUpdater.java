@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class DatasetReplicaUpdater {
   final LongAdder pulledBytes = new LongAdder();
-  private final DatasetClusterAccess cluster;
+  private final DatasetLogAndPeerAccess cluster;
   private final LocalDataset local;
   private final FullTransferFallback fallback;
   private volatile @Nullable ActiveConnection activeConnection;
@@ -29,7 +29,7 @@ final class DatasetReplicaUpdater {
 
   private record ActiveConnection(RemoteDatasetClient remote, long epoch) {}
 
-  DatasetReplicaUpdater(DatasetClusterAccess cluster, LocalDataset local) {
+  DatasetReplicaUpdater(DatasetLogAndPeerAccess cluster, LocalDataset local) {
     this.cluster = cluster;
     this.local = local;
     this.fallback = new FullTransferFallback(local.name);
@@ -59,7 +59,7 @@ final class DatasetReplicaUpdater {
    *
    * <p>A failover to this member needs the same steps, so it would fail too.
    */
-  boolean hasFailedToPrepareLocalDisk() {
+  boolean hasFailedToClearLivePathOrRollBack() {
     return livePathBlocked;
   }
 
@@ -104,7 +104,7 @@ final class DatasetReplicaUpdater {
             local.requireFreeSpace(catalogue, cluster::isReachableNonWitness);
           }
           heldGeneration = pullSnapshot(offered.get(), catalogue);
-          leader.reportNewestLocalGeneration(heldGeneration);
+          leader.tellPeerNewestLocalGeneration(heldGeneration);
         }
       }
       cluster.awaitCommittedEntriesApplied();

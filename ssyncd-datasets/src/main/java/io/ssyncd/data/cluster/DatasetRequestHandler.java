@@ -22,13 +22,13 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
    */
   private static final int TIMEOUT_SECONDS = 60;
 
-  private final DatasetClusterAccess cluster;
+  private final DatasetLogAndPeerAccess cluster;
   private final Map<String, DatasetWorker> workers;
   private final Map<Requester, SnapshotOffer> offers = new ConcurrentHashMap<>();
 
   private record Requester(String member, String datasetName) {}
 
-  DatasetRequestHandler(DatasetClusterAccess cluster, Map<String, DatasetWorker> workers) {
+  DatasetRequestHandler(DatasetLogAndPeerAccess cluster, Map<String, DatasetWorker> workers) {
     this.cluster = cluster;
     this.workers = workers;
   }
@@ -61,7 +61,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
           sendOffer(
               requester,
               awaitResultWhileSendingKeepAlives(
-                  set.submitHandoverRequest(in.readLong(), DatasetCodec.readCatalogue(in)), to),
+                  set.submitHandoverToNewLeader(in.readLong(), DatasetCodec.readCatalogue(in)), to),
               to);
       case RemoteDatasetClient.SNAPSHOT ->
           to.write(awaitResultWhileSendingKeepAlives(set.submitTakeSnapshot(), to).encode());
@@ -85,7 +85,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
     offers.compute(
         requester, (unused, before) -> offered.map(OfferedGeneration::offer).orElse(null));
     to.write(
-        DatasetCodec.encodeMessage(
+        DatasetCodec.encodeWithFormatByte(
             out -> {
               DatasetCodec.writeOptional(
                   out, offered.map(OfferedGeneration::generation).orElse(null));

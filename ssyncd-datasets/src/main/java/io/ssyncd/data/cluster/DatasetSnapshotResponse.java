@@ -9,15 +9,15 @@ import java.io.IOException;
  * The leader's response to a request to take a snapshot of a dataset.
  *
  * @param newest the snapshot generation that equals the current content of the dataset
- * @param hasUnreplicatedParts whether the dataset has nested mounts or subvolumes that the snapshot
- *     lacks
+ * @param hasUnreplicatedMountsOrSubvolumes whether the dataset has nested mounts or subvolumes that
+ *     the snapshot lacks
  */
-record DatasetSnapshotResponse(Generation newest, boolean hasUnreplicatedParts) {
+record DatasetSnapshotResponse(Generation newest, boolean hasUnreplicatedMountsOrSubvolumes) {
   byte[] encode() {
-    return DatasetCodec.encodeMessage(
+    return DatasetCodec.encodeWithFormatByte(
         out -> {
           DatasetCodec.write(out, newest);
-          out.writeBoolean(hasUnreplicatedParts);
+          out.writeBoolean(hasUnreplicatedMountsOrSubvolumes);
         });
   }
 
@@ -28,7 +28,7 @@ record DatasetSnapshotResponse(Generation newest, boolean hasUnreplicatedParts) 
       return new DatasetSnapshotResponse(newest, in.readBoolean());
     } catch (EOFException e) {
       // The response ended early: ssyncd 1.0.0 does not send the last field, hasUnreplicatedParts.
-      return new DatasetSnapshotResponse(newest, /* hasUnreplicatedParts= */ false);
+      return new DatasetSnapshotResponse(newest, /* hasUnreplicatedMountsOrSubvolumes= */ false);
     }
   }
 }

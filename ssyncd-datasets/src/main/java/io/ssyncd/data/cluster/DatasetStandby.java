@@ -11,14 +11,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class DatasetStandby {
   private final String name;
-  private final DatasetClusterAccess cluster;
+  private final DatasetLogAndPeerAccess cluster;
   private final LocalDataset local;
   private final DatasetReplicaUpdater replicaUpdater;
   private final DatasetLeader leader;
   private final LocalDatasetState state;
 
   DatasetStandby(
-      DatasetClusterAccess cluster,
+      DatasetLogAndPeerAccess cluster,
       LocalDataset local,
       DatasetReplicaUpdater replicaUpdater,
       DatasetLeader leader,
@@ -48,7 +48,7 @@ final class DatasetStandby {
       state.liveEpoch = 0;
       leader.awaitApplicationsStopped(cluster.link::leads);
     }
-    return catalogue.epoch() == cluster.epoch()
+    return catalogue.epoch() == cluster.currentLeaderEpoch()
         ? replicaUpdater.updateReplica(catalogue, mode)
         : null;
   }
@@ -74,7 +74,7 @@ final class DatasetStandby {
     // Pull up to twice, because the first pull may only finish the interrupted transfer of an older
     // snapshot.
     for (int i = 0; i < 2; i++) {
-      local.disk.recoverInterruptedOperations(cluster.epoch());
+      local.disk.recoverInterruptedOperations(cluster.currentLeaderEpoch());
       Generation held = syncReplica(DatasetSyncUrgency.FORCED);
       if (held != null && !newest.isAfter(held)) {
         return held;

@@ -21,7 +21,7 @@ import java.util.TreeSet;
  * Builds dataset status and warnings from the Raft log, the members' status messages and the local
  * workers.
  */
-record DatasetStatusReporter(DatasetClusterAccess cluster, Map<String, DatasetWorker> workers) {
+record DatasetStatusReporter(DatasetLogAndPeerAccess cluster, Map<String, DatasetWorker> workers) {
   private static final Duration ADVANCE_WARNING = Duration.ofDays(1);
   private static final int MAX_NAMED = 5;
 
@@ -40,7 +40,7 @@ record DatasetStatusReporter(DatasetClusterAccess cluster, Map<String, DatasetWo
   boolean isDatasetWritableOnLeader(String datasetName) {
     DatasetCatalogue catalogue = cluster.findCatalogue(datasetName);
     return catalogue != null
-        && catalogue.epoch() == cluster.epoch()
+        && catalogue.epoch() == cluster.currentLeaderEpoch()
         && cluster.isReachableNonWitness(catalogue.liveMember())
         && datasetStateOn(catalogue.liveMember(), datasetName)
             .filter(DatasetMemberStatus.LocalCopyState::writable)

@@ -1,7 +1,7 @@
 package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.Dataset;
-import io.ssyncd.data.DatasetApplicationControl;
+import io.ssyncd.data.DatasetApplicationLifecycle;
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.Generation;
@@ -52,7 +52,7 @@ final class DatasetSupervisor {
    */
   private static final Duration ELECTION_WAIT = Duration.ofSeconds(15);
 
-  final DatasetClusterAccess cluster;
+  final DatasetLogAndPeerAccess cluster;
   final DatasetStatusReporter view;
   final SortedMap<String, DatasetWorker> workers = new TreeMap<>();
   private final ScheduledExecutorService scheduler =
@@ -63,10 +63,10 @@ final class DatasetSupervisor {
   private volatile long successorSeenNanos = System.nanoTime() - ELECTION_WAIT.toNanos();
 
   DatasetSupervisor(
-      DatasetClusterAccess cluster,
+      DatasetLogAndPeerAccess cluster,
       List<Dataset> localDatasets,
       Function<Dataset, DatasetDriver> drivers,
-      DatasetApplicationControl applications) {
+      DatasetApplicationLifecycle applications) {
     this.cluster = cluster;
     this.view = new DatasetStatusReporter(cluster, workers);
     localDatasets.forEach(
@@ -84,13 +84,13 @@ final class DatasetSupervisor {
       workers.values().forEach(DatasetWorker::startThread);
       var unused =
           scheduler.scheduleWithFixedDelay(
-              this::publishStatusAndWakeWorkers, 0, TICK_MS, TimeUnit.MILLISECONDS);
+              this::advertiseMemberStatusAndWakeWorkers, 0, TICK_MS, TimeUnit.MILLISECONDS);
     }
   }
 
-  private void publishStatusAndWakeWorkers() {
+  private void advertiseMemberStatusAndWakeWorkers() {
     try {
-      long epoch = cluster.epoch();
+      long epoch = cluster.currentLeaderEpoch();
       SortedMap<String, DatasetMemberStatus.LocalCopyState> states = new TreeMap<>();
       workers.forEach(
           (name, worker) -> {
@@ -159,7 +159,7 @@ final class DatasetSupervisor {
                             .map(
                                 each ->
                                     WarningField.SUBJECT.addToWarningIfAbsent(
-                                        each, WarningSubjectNames.ofDataset(set)))))
+                                        each, WarningSubjectNames.subjectForDataset(set)))))
         .toList();
   }
 
@@ -202,7 +202,7 @@ final class DatasetSupervisor {
         // the dataset. Nested mounts and subvolumes are not replicated, so the successor would lack
         // their data. The successor's readiness was checked before this snapshot, so that check
         // missed the problem.
-        if (takeSnapshotOnLeader(set).hasUnreplicatedParts() && !knownIncomplete) {
+        if (takeSnapshotOnLeader(set).hasUnreplicatedMountsOrSubvolumes() && !knownIncomplete) {
           throw DatasetException.refused(
               "The handover was cancelled, because dataset "
                   + set

@@ -24,7 +24,7 @@ final class DatasetTakeover {
 
   private static final Duration RETRY_DELAY = Duration.ofMillis(500);
 
-  private final DatasetClusterAccess cluster;
+  private final DatasetLogAndPeerAccess cluster;
   private final LocalDataset local;
   private final DatasetReplicaUpdater replicaUpdater;
   private final DatasetCatalogue catalogue;
@@ -39,12 +39,12 @@ final class DatasetTakeover {
   private boolean yieldedOnce;
   private @Nullable Generation newestLocal;
 
-  private interface SnapshotOfferRequest {
+  private interface SnapshotOfferFetcher {
     Optional<OfferedGeneration> send(RemoteDatasetClient remote) throws IOException;
   }
 
   DatasetTakeover(
-      DatasetClusterAccess cluster,
+      DatasetLogAndPeerAccess cluster,
       LocalDataset local,
       DatasetReplicaUpdater replicaUpdater,
       DatasetCatalogue catalogue) {
@@ -55,7 +55,7 @@ final class DatasetTakeover {
     this.throttle = new TransferThrottle(cluster.config.streams(), cluster.config.bytesPerSecond());
   }
 
-  boolean wasStartedWithCatalogue(DatasetCatalogue expectedCatalogue) {
+  boolean isBasedOnCatalogue(DatasetCatalogue expectedCatalogue) {
     return catalogue.equals(expectedCatalogue);
   }
 
@@ -73,12 +73,12 @@ final class DatasetTakeover {
     if (wasLiveLocally && local.hasLiveDataset(catalogue)) {
       next = catalogue.withEpoch(epoch);
     } else {
-      Generation from = catchUpToNewestSnapshot(wasLiveLocally);
+      Generation from = catchUpLocalReplicaFromPeers(wasLiveLocally);
       next =
           catalogue.afterFailover(
               epoch,
               cluster.self,
-              local.prepareToMakeSnapshotWritable(from, catalogue),
+              local.beginPromotionAndGetLiveDatasetId(from, catalogue),
               from,
               System.currentTimeMillis());
     }
@@ -87,7 +87,8 @@ final class DatasetTakeover {
     return next;
   }
 
-  private Generation catchUpToNewestSnapshot(boolean wasWritableOnThisMember) throws IOException {
+  private Generation catchUpLocalReplicaFromPeers(boolean wasWritableOnThisMember)
+      throws IOException {
     local.takeLiveDatasetOffline(catalogue);
     local.rollBackToLastSnapshotSharedWithLeader(catalogue);
     newestLocal =
@@ -137,7 +138,7 @@ final class DatasetTakeover {
     }
   }
 
-  private void pullSnapshotFromMember(String member, SnapshotOfferRequest request)
+  private void pullSnapshotFromMember(String member, SnapshotOfferFetcher request)
       throws IOException {
     Long retryDeadlineNanos = null;
     boolean hasNewer = member.equals(catalogue.liveMember());
@@ -157,7 +158,7 @@ final class DatasetTakeover {
         }
         return;
       } catch (IOException e) {
-        if (cluster.epoch() != epoch
+        if (cluster.currentLeaderEpoch() != epoch
             || (newestLocal == null
                 && DatasetException.reasonOf(e) == DatasetException.FailureReason.FULL)) {
           throw e;

@@ -1,6 +1,6 @@
 package io.ssyncd.data.cluster;
 
-import io.ssyncd.data.DatasetApplicationControl;
+import io.ssyncd.data.DatasetApplicationLifecycle;
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.DatasetException.FailureReason;
@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
  * Owns the thread of one dataset on a balancer. Only this thread changes the dataset on disk. It
  * alternates between regular replication steps and queued requests, so the two never overlap.
  *
- * <p>{@link DatasetLeader}, {@link DatasetStandby} and {@link SnapshotOfferProvider} do the work on
- * this thread. Other threads read the outcome from {@link LocalDatasetState}.
+ * <p>{@link DatasetLeader}, {@link DatasetStandby} and {@link SnapshotRequestResponder} do the work
+ * on this thread. Other threads read the outcome from {@link LocalDatasetState}.
  */
 final class DatasetWorker {
   private static final Logger log = LoggerFactory.getLogger(DatasetWorker.class);
@@ -45,12 +45,12 @@ final class DatasetWorker {
   final DatasetReplicaUpdater replicaUpdater;
   final LongAdder failures = new LongAdder();
   private final String name;
-  private final DatasetClusterAccess cluster;
+  private final DatasetLogAndPeerAccess cluster;
   private final LocalDataset local;
   private final LocalDatasetState state = new LocalDatasetState();
   private final DatasetLeader leader;
   private final DatasetStandby standby;
-  private final SnapshotOfferProvider offers;
+  private final SnapshotRequestResponder offers;
   private final DatasetReadiness readiness;
   private final Thread thread;
   private final BlockingQueue<FutureTask<?>> pendingTasks =
@@ -61,14 +61,16 @@ final class DatasetWorker {
   private final Backoff retryDelay = new Backoff(MIN_RETRY_DELAY, MAX_RETRY_DELAY);
 
   DatasetWorker(
-      DatasetClusterAccess cluster, LocalDataset local, DatasetApplicationControl applications) {
+      DatasetLogAndPeerAccess cluster,
+      LocalDataset local,
+      DatasetApplicationLifecycle applications) {
     this.name = local.name;
     this.cluster = cluster;
     this.local = local;
     this.replicaUpdater = new DatasetReplicaUpdater(cluster, local);
     this.leader = new DatasetLeader(cluster, local, replicaUpdater, applications, state);
     this.standby = new DatasetStandby(cluster, local, replicaUpdater, leader, state);
-    this.offers = new SnapshotOfferProvider(cluster, local, leader, state);
+    this.offers = new SnapshotRequestResponder(cluster, local, leader, state);
     this.readiness = new DatasetReadiness(cluster, replicaUpdater, state);
     this.thread = Threads.newDaemon("data-" + name, this::run);
   }
@@ -117,11 +119,11 @@ final class DatasetWorker {
    * Returns whether this member could take over the dataset with up-to-date data, as of the last
    * replication cycle.
    *
-   * @param leaderHasUnreplicatedParts whether the leader's copy has nested mounts or subvolumes
+   * @param leaderHasUnreplicatedPaths whether the leader's copy has nested mounts or subvolumes
    *     that are not replicated
    */
-  Readiness failoverReadiness(DatasetCatalogue catalogue, boolean leaderHasUnreplicatedParts) {
-    return readiness.evaluate(catalogue, leaderHasUnreplicatedParts);
+  Readiness failoverReadiness(DatasetCatalogue catalogue, boolean leaderHasUnreplicatedPaths) {
+    return readiness.evaluateFailoverReadiness(catalogue, leaderHasUnreplicatedPaths);
   }
 
   /**
@@ -148,7 +150,7 @@ final class DatasetWorker {
   }
 
   Future<DatasetSnapshotResponse> submitTakeSnapshot() {
-    return submit(leader::takeSnapshotOnRequest);
+    return submit(leader::takeUnscheduledSnapshot);
   }
 
   Future<Generation> submitPullSnapshot() {
@@ -166,24 +168,26 @@ final class DatasetWorker {
 
   /**
    * Queues another member's request for a newer snapshot on the dataset's thread. See {@link
-   * SnapshotOfferProvider#offerNewerGeneration}.
+   * SnapshotRequestResponder#offerGenerationIfRequesterIsBehind}.
    */
   Future<Optional<OfferedGeneration>> submitRequestForNewerSnapshot(
       String member,
       @Nullable Generation requesterNewest,
       @Nullable Generation generationToResume) {
-    return submit(() -> offers.offerNewerGeneration(member, requesterNewest, generationToResume));
+    return submit(
+        () ->
+            offers.offerGenerationIfRequesterIsBehind(member, requesterNewest, generationToResume));
   }
 
   /**
    * Queues a new leader's request to hand over the dataset. The dataset's worker thread then takes
    * the dataset offline and offers its final snapshot; see {@link
-   * SnapshotOfferProvider#takeOfflineAndOfferFinalSnapshot}.
+   * SnapshotRequestResponder#takeOfflineAndOfferFinalSnapshot}.
    *
    * @param epoch the Raft log index at which the new leadership began
    * @param catalogue the new leader's copy of the dataset's metadata
    */
-  Future<Optional<OfferedGeneration>> submitHandoverRequest(
+  Future<Optional<OfferedGeneration>> submitHandoverToNewLeader(
       long epoch, DatasetCatalogue catalogue) {
     return submit(() -> offers.takeOfflineAndOfferFinalSnapshot(epoch, catalogue));
   }
@@ -232,7 +236,7 @@ final class DatasetWorker {
 
   /** Runs one replication cycle, and returns the delay until the next one. */
   private Duration runCycleAndGetNextDelay() {
-    long epoch = cluster.epoch();
+    long epoch = cluster.currentLeaderEpoch();
     long began = System.nanoTime();
     try {
       Duration pause = takeOrPullSnapshotAndGetNextDelay();
@@ -240,7 +244,7 @@ final class DatasetWorker {
       retryDelay.reset();
       return pause;
     } catch (IOException | RuntimeException e) {
-      if (stopping || epoch != cluster.epoch()) {
+      if (stopping || epoch != cluster.currentLeaderEpoch()) {
         log.debug(
             "Dataset {}: a leader change or shutdown interrupted the current operation.", name, e);
         return MIN_RETRY_DELAY;
@@ -315,7 +319,8 @@ final class DatasetWorker {
       String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveDatasetId() : null;
       state.hasData =
           (id != null
-                  && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveDatasetId())))
+                  && (catalogue.epoch() == cluster.currentLeaderEpoch()
+                      || id.equals(catalogue.liveDatasetId())))
               || local.findNewestCompleteGeneration(catalogue) != null;
     } catch (IOException e) {
       state.hasData = false;

@@ -42,7 +42,7 @@ final class LocalDataset {
   @Nullable Generation findNewestCompleteGeneration(DatasetCatalogue catalogue) throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();
     return catalogue
-        .snapshotsInLiveDatasetHistory()
+        .retainedSnapshotsAndIncrementalBases()
         .filter(each -> held.contains(each.snapshot()))
         .reduce((one, other) -> other.isAfter(one) ? other : one)
         .orElse(null);
@@ -180,7 +180,7 @@ final class LocalDataset {
   private static boolean isInLiveDatasetHistory(
       DatasetSnapshot localSnapshot, DatasetCatalogue catalogue) {
     return catalogue
-        .snapshotsInLiveDatasetHistory()
+        .retainedSnapshotsAndIncrementalBases()
         .map(Generation::snapshot)
         .anyMatch(
             each ->
@@ -191,10 +191,10 @@ final class LocalDataset {
    * Prepares to turn a complete local snapshot into the writable dataset. Returns the ZFS GUID or
    * btrfs UUID that the writable dataset will have.
    */
-  String prepareToMakeSnapshotWritable(Generation generation, DatasetCatalogue catalogue)
+  String beginPromotionAndGetLiveDatasetId(Generation generation, DatasetCatalogue catalogue)
       throws IOException {
     rollBackToSnapshot(disk.snapshots(), Optional.of(generation.snapshot()), catalogue);
-    return disk.prepareToPromoteReplica(generation.name(), catalogue.epoch());
+    return disk.beginPromotionAndGetLiveDatasetId(generation.name(), catalogue.epoch());
   }
 
   private void rollBackToSnapshot(
@@ -238,7 +238,7 @@ final class LocalDataset {
   void pruneObsoleteSnapshots(DatasetCatalogue catalogue, Generation newestComplete)
       throws IOException {
     Set<GenerationName> obsolete =
-        new HashSet<>(generationsBefore(newestComplete, disk.snapshots()));
+        new HashSet<>(namesOfSnapshotsOlderThan(newestComplete, disk.snapshots()));
     catalogue.generations().forEach(named -> obsolete.remove(named.name()));
     if (!obsolete.isEmpty()) {
       disk.pruneSnapshots(obsolete, catalogue.baseSnapshotsNeededByReplicas());
@@ -262,7 +262,7 @@ final class LocalDataset {
     List<DatasetSnapshot> held = disk.snapshots();
     List<GenerationName> prunable =
         new ArrayList<>(
-            newestComplete == null ? List.of() : generationsBefore(newestComplete, held));
+            newestComplete == null ? List.of() : namesOfSnapshotsOlderThan(newestComplete, held));
     catalogue.replicas().entrySet().stream()
         .filter(copy -> reachable.test(copy.getKey()))
         .flatMap(copy -> copy.getValue().incrementalBases())
@@ -282,7 +282,7 @@ final class LocalDataset {
             + " data. To free that space, run ssyncdctl data snapshot and ssyncdctl data pull");
   }
 
-  private static List<GenerationName> generationsBefore(
+  private static List<GenerationName> namesOfSnapshotsOlderThan(
       Generation newestComplete, List<DatasetSnapshot> localSnapshots) {
     return localSnapshots
         .subList(0, Math.max(0, localSnapshots.indexOf(newestComplete.snapshot())))

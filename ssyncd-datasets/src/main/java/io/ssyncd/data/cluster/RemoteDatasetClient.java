@@ -36,14 +36,14 @@ final class RemoteDatasetClient implements AutoCloseable {
   static final int SNAPSHOT = 3;
   static final int SEND = 4;
 
-  private final DatasetClusterAccess cluster;
+  private final DatasetLogAndPeerAccess cluster;
   private final String set;
   private final DatasetStreamClient client;
   private final TransferThrottle throttle;
   private final LongAdder pulledBytes;
 
   RemoteDatasetClient(
-      DatasetClusterAccess cluster,
+      DatasetLogAndPeerAccess cluster,
       String member,
       String set,
       TransferThrottle throttle,
@@ -80,7 +80,7 @@ final class RemoteDatasetClient implements AutoCloseable {
    * Reports this member's newest snapshot generation to the other member, without pulling a newer
    * one.
    */
-  void reportNewestLocalGeneration(Generation newestLocal) throws IOException {
+  void tellPeerNewestLocalGeneration(Generation newestLocal) throws IOException {
     var unused = requestOfferOfNewerSnapshot(newestLocal, null);
   }
 
@@ -131,7 +131,8 @@ final class RemoteDatasetClient implements AutoCloseable {
               @Override
               public void writeSendStream(StreamRequest request, OutputStream to)
                   throws IOException {
-                client.streamResponse(encodeSendRequest(request), throttle, to, pulledBytes);
+                client.sendRequestAndCopyResponseTo(
+                    encodeSendRequest(request), throttle, to, pulledBytes);
               }
             }));
   }
@@ -147,7 +148,7 @@ final class RemoteDatasetClient implements AutoCloseable {
   }
 
   private byte[] encodeRequest(int requestType, DatasetCodec.DatasetFieldWriter bodyWriter) {
-    return DatasetCodec.encodeMessage(
+    return DatasetCodec.encodeWithFormatByte(
         out -> {
           out.writeByte(requestType);
           out.writeUTF(set);

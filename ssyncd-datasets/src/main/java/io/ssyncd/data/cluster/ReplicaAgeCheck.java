@@ -67,7 +67,7 @@ final class ReplicaAgeCheck {
    * @param pulledBytes the bytes received so far, which show whether a transfer makes progress
    * @param lastReplicationFailed whether this member's last replication cycle failed
    */
-  Readiness evaluate(
+  Readiness evaluateFailoverReadiness(
       DatasetCatalogue catalogue,
       String self,
       long pulledBytes,

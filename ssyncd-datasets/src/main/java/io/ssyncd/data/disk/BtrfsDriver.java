@@ -82,7 +82,7 @@ final class BtrfsDriver implements DatasetDriver {
       GenerationName name, GenerationName snapshotWithSameData, long btrfsTransactionId) {}
 
   BtrfsDriver(Dataset set, ZfsOrBtrfsCommandRunner btrfs) {
-    this(set, btrfs, DelayedSubvolumeDeleter.QUARANTINE, KernelFileWriterScanner.NFS_EXPORTS);
+    this(set, btrfs, DelayedSubvolumeDeleter.QUARANTINE, InKernelWriterFinder.NFS_EXPORTS);
   }
 
   BtrfsDriver(Dataset set, ZfsOrBtrfsCommandRunner btrfs, Duration quarantine, Path nfsExports) {
@@ -206,7 +206,7 @@ final class BtrfsDriver implements DatasetDriver {
                       + " data, or run btrfs subvolume create"));
     }
     lastTaken = null;
-    preservedCopies.preserve(offlinePath, epoch);
+    preservedCopies.moveToPreservedCopy(offlinePath, epoch);
     rollBackReplica(null, epoch);
     return readSubvolumeInfo(live).id();
   }
@@ -261,17 +261,17 @@ final class BtrfsDriver implements DatasetDriver {
   public void makeUnavailableToApplications(long epoch) throws IOException {
     long number = readSubvolumeInfo(writableSubvolumePath()).number();
     if (!Files.exists(offlinePath)) {
-      SubvolumeUsageDetector.requireSubvolumeNotInUse(live, number);
-      move(live, offlinePath);
+      SubvolumeWriterFinder.requireSubvolumeNotInUse(live, number);
+      moveAtomically(live, offlinePath);
     }
     // Check again, because a process may have opened the subvolume between the first check and the
     // move.
-    SubvolumeUsageDetector.requireSubvolumeNotInUse(offlinePath, number);
+    SubvolumeWriterFinder.requireSubvolumeNotInUse(offlinePath, number);
   }
 
   @Override
   public void convertLiveDatasetToReplica(long epoch) throws IOException {
-    retired.startQuarantine(
+    retired.queueForDelayedDeletionOrPreserve(
         offlinePath, lastTaken == null ? 0 : lastTaken.btrfsTransactionId(), nfsExports, epoch);
     lastTaken = null;
   }
@@ -284,11 +284,12 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public String prepareToPromoteReplica(GenerationName newest, long epoch) throws IOException {
+  public String beginPromotionAndGetLiveDatasetId(GenerationName newest, long epoch)
+      throws IOException {
     // Move any existing data away from the path that applications use. This step can fail, so do it
     // now: the failover is not yet committed to the Raft log, and can still be aborted.
     moveExistingDataAwayFromLivePath(epoch);
-    preservedCopies.preserve(offlinePath, epoch);
+    preservedCopies.moveToPreservedCopy(offlinePath, epoch);
     lastTaken = null;
     btrfs.run("subvolume", "snapshot", snapshotPath(newest).toString(), offlinePath.toString());
     return readSubvolumeInfo(offlinePath).id();
@@ -298,7 +299,7 @@ final class BtrfsDriver implements DatasetDriver {
   public void makeAvailableToApplications(long epoch) throws IOException {
     if (Files.exists(offlinePath)) {
       moveExistingDataAwayFromLivePath(epoch);
-      move(offlinePath, live);
+      moveAtomically(offlinePath, live);
     }
     if (!isSubvolume(live) || !Files.isWritable(live)) {
       throw new IOException(live + " is not a writable btrfs subvolume");
@@ -306,7 +307,7 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public SnapshotOffer offerSnapshotForTransfer(GenerationName name) throws IOException {
+  public SnapshotOffer createSnapshotOffer(GenerationName name) throws IOException {
     Map<String, GenerationName> bases = new HashMap<>();
     snapshots().forEach(each -> bases.put(each.id(), each.name()));
     SnapshotOffer.DatasetOrSubvolume part =
@@ -339,7 +340,7 @@ final class BtrfsDriver implements DatasetDriver {
     }
     // If a local snapshot has the same name as the incoming one, it is left over from an earlier
     // cluster. Keep that snapshot as a preserved copy instead of overwriting it.
-    preservedCopies.preserve(snapshotPath(name), epoch);
+    preservedCopies.moveToPreservedCopy(snapshotPath(name), epoch);
     snapshotInfoCache.remove(name);
     try {
       receive(name, from, base);
@@ -428,14 +429,14 @@ final class BtrfsDriver implements DatasetDriver {
     return new DiskStatus(
         disk.getUsableSpace(),
         disk.getTotalSpace(),
-        preservedCopies.names(),
-        isLive ? findUnreplicatedPaths() : List.of(),
+        preservedCopies.listPreservedCopyNames(),
+        isLive ? findUnexpectedMountsAndNestedSubvolumes() : List.of(),
         /* supportsBookmarks= */ false,
         stray ? List.of(live.toString()) : List.of(),
-        findReasonsLivePathCannotBeReplaced());
+        findPromotionBlockers());
   }
 
-  private List<String> findUnreplicatedPaths() throws IOException {
+  private List<String> findUnexpectedMountsAndNestedSubvolumes() throws IOException {
     String directory = ProcMountInfoReader.resolveSymlinksInParentPath(live).toString();
     List<String> all = new ArrayList<>(ProcMountInfoReader.mountPointsWithin(live));
     for (String nested : subvolumes.listNested(live)) {
@@ -445,7 +446,7 @@ final class BtrfsDriver implements DatasetDriver {
     return all;
   }
 
-  private List<String> findReasonsLivePathCannotBeReplaced() throws IOException {
+  private List<String> findPromotionBlockers() throws IOException {
     Path liveParent = Objects.requireNonNull(live.getParent());
     if (!Files.isWritable(liveParent)) {
       return List.of(liveParent + " is missing, read-only or immutable");
@@ -462,7 +463,7 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public List<String> dropPreservedCopy(String name, boolean dryRun) throws IOException {
-    return preservedCopies.drop(name, dryRun);
+    return preservedCopies.dropPreservedCopy(name, dryRun);
   }
 
   private Path writableSubvolumePath() {
@@ -497,7 +498,7 @@ final class BtrfsDriver implements DatasetDriver {
     if (isLivePathEmptyDirectory()) {
       Files.delete(live);
     }
-    preservedCopies.preserve(live, epoch);
+    preservedCopies.moveToPreservedCopy(live, epoch);
   }
 
   private boolean isLivePathEmptyDirectory() throws IOException {
@@ -516,7 +517,7 @@ final class BtrfsDriver implements DatasetDriver {
     subvolumes.syncFileSystem(copies);
   }
 
-  private static void move(Path from, Path to) throws IOException {
+  private static void moveAtomically(Path from, Path to) throws IOException {
     Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
   }
 }

@@ -44,8 +44,8 @@ final class BtrfsPreservedCopies {
     }
   }
 
-  /** Returns the names of the preserved copies, which {@link #drop} accepts. */
-  List<String> names() throws IOException {
+  /** Returns the names of the preserved copies, which {@link #dropPreservedCopy} accepts. */
+  List<String> listPreservedCopyNames() throws IOException {
     return listEntryNames(copies).stream()
         .map(name -> name.split("@", -1)[0])
         .filter(naming::isPreservedCopyName)
@@ -57,11 +57,12 @@ final class BtrfsPreservedCopies {
    * Turns the subvolume, directory or file at a path into a preserved copy, which stays until an
    * operator drops it. Does nothing if the path does not exist.
    */
-  void preserve(Path path, long epoch) throws IOException {
+  void moveToPreservedCopy(Path path, long epoch) throws IOException {
     if (!Files.exists(path, NOFOLLOW_LINKS)) {
       return;
     }
-    Path entry = copies.resolve(naming.newUnreplicatedCopyName(epoch, names()));
+    Path entry =
+        copies.resolve(naming.newCopyNameForUnreplicatedData(epoch, listPreservedCopyNames()));
     try {
       Files.move(path, entry, ATOMIC_MOVE);
     } catch (AtomicMoveNotSupportedException e) {
@@ -72,9 +73,9 @@ final class BtrfsPreservedCopies {
       // Create the symbolic link before moving the data to its hidden path. ssyncd finds preserved
       // copies only by listing the directory that holds the link. In the opposite order, a crash
       // between the two steps would leave data that is never reported to the operator.
-      Files.createSymbolicLink(entry, hiddenPathNextToLiveSubvolume(entry));
+      Files.createSymbolicLink(entry, fallbackPathForPreservedCopy(entry));
       try {
-        Files.move(path, hiddenPathNextToLiveSubvolume(entry), ATOMIC_MOVE);
+        Files.move(path, fallbackPathForPreservedCopy(entry), ATOMIC_MOVE);
       } catch (IOException failure) {
         Files.delete(entry);
         throw failure;
@@ -88,7 +89,7 @@ final class BtrfsPreservedCopies {
     log.warn(
         "{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.",
         failedSafetyCheck);
-    preserve(path, epoch);
+    moveToPreservedCopy(path, epoch);
   }
 
   /**
@@ -97,7 +98,7 @@ final class BtrfsPreservedCopies {
    */
   void preserveSnapshots(List<Map.Entry<GenerationName, Path>> snapshots, long epoch)
       throws IOException {
-    String item = naming.newUnreplicatedCopyName(epoch, names());
+    String item = naming.newCopyNameForUnreplicatedData(epoch, listPreservedCopyNames());
     for (int i = 0; i < snapshots.size(); i++) {
       String suffix =
           i == snapshots.size() - 1 ? "" : "@" + snapshots.get(i).getKey().snapshotName();
@@ -106,15 +107,15 @@ final class BtrfsPreservedCopies {
   }
 
   /** Destroys a preserved copy, and returns the paths of its entries and nested subvolumes. */
-  List<String> drop(String name, boolean dryRun) throws IOException {
+  List<String> dropPreservedCopy(String name, boolean dryRun) throws IOException {
     List<Path> roots = new ArrayList<>();
     for (String each : listEntryNames(copies)) {
       Path entry = copies.resolve(each);
       if (each.equals(name) || each.startsWith(name + "@")) {
         if (Files.isSymbolicLink(entry)
-            && Files.readSymbolicLink(entry).equals(hiddenPathNextToLiveSubvolume(entry))
-            && Files.exists(hiddenPathNextToLiveSubvolume(entry), NOFOLLOW_LINKS)) {
-          roots.add(hiddenPathNextToLiveSubvolume(entry));
+            && Files.readSymbolicLink(entry).equals(fallbackPathForPreservedCopy(entry))
+            && Files.exists(fallbackPathForPreservedCopy(entry), NOFOLLOW_LINKS)) {
+          roots.add(fallbackPathForPreservedCopy(entry));
         }
         roots.add(entry);
       }
@@ -180,7 +181,7 @@ final class BtrfsPreservedCopies {
    * if its data cannot be moved into {@code copies}, because that directory is in another
    * subvolume. {@code copies} then holds a symbolic link to the hidden path.
    */
-  private Path hiddenPathNextToLiveSubvolume(Path preservedCopyPath) {
+  private Path fallbackPathForPreservedCopy(Path preservedCopyPath) {
     return live.resolveSibling("." + preservedCopyPath.getFileName());
   }
 }

@@ -67,7 +67,7 @@ final class DelayedSubvolumeDeleter {
    *     unknown
    * @param nfsExportTableFile the export table of the kernel's NFS server
    */
-  void startQuarantine(
+  void queueForDelayedDeletionOrPreserve(
       Path subvolume, long lastSnapshotTransactionId, Path nfsExportTableFile, long epoch)
       throws IOException {
     SafeToDeleteProof proof =
@@ -75,7 +75,7 @@ final class DelayedSubvolumeDeleter {
                 live.toString(), lastSnapshotTransactionId == 0)
             .withReasonsToKeep(findReasonsNotToDelete(subvolume))
             .withReasonsToKeep(
-                KernelFileWriterScanner.findOverlappingNfsExports(nfsExportTableFile, live).stream()
+                InKernelWriterFinder.findOverlappingNfsExports(nfsExportTableFile, live).stream()
                     .map(export -> "NFS clients of " + export + " may still write to it")
                     .toList());
     if (!proof.allowsDeletion()) {
@@ -132,7 +132,7 @@ final class DelayedSubvolumeDeleter {
    * subvolumes or active writers.
    */
   private List<String> findReasonsNotToDelete(Path subvolume) throws IOException {
-    if (!SubvolumeUsageDetector.canInspectOtherProcesses()) {
+    if (!SubvolumeWriterFinder.canInspectOtherProcesses()) {
       return List.of(
           "the daemon lacks CAP_SYS_PTRACE and cannot tell whether a process still writes to the"
               + " subvolume");
@@ -140,7 +140,7 @@ final class DelayedSubvolumeDeleter {
     if (!subvolumes.listNested(subvolume).isEmpty()) {
       return List.of("it contains subvolumes");
     }
-    return SubvolumeUsageDetector.describeAnyUseOfSubvolume(
+    return SubvolumeWriterFinder.describeAnyUseOfSubvolume(
             subvolume, subvolumes.readSubvolumeInfo(subvolume).number())
         .stream()
         .map(user -> "it is in use by " + user)

@@ -16,7 +16,7 @@ record PreservedCopyNames(String datasetName) {
    * Returns an unused name, such as {@code www.lost-7}, for a backup of data that may exist only on
    * this member.
    */
-  String newUnreplicatedCopyName(long epoch, Collection<String> usedNames) {
+  String newCopyNameForUnreplicatedData(long epoch, Collection<String> usedNames) {
     return firstUnusedName(datasetName + ".lost-" + epoch, usedNames);
   }
 

@@ -48,7 +48,7 @@ final class ZfsCleanup {
    * are received. If any of them holds data that did not come from that transfer, nothing is
    * destroyed. The entire staging area then becomes a preserved copy.
    */
-  void discardStagedDatasets(long epoch) throws IOException {
+  void destroyOrPreserveHalfReceivedDatasets(long epoch) throws IOException {
     if (!pool.exists(pool.incoming)) {
       return;
     }
@@ -176,9 +176,9 @@ final class ZfsCleanup {
   }
 
   private static List<String> describeHeldOrClonedSnapshots(
-      List<SnapshotOrBookmark> snapshots, Set<String> origins) {
+      List<SnapshotOrBookmark> snapshots, Set<String> snapshotsWithClones) {
     return snapshots.stream()
-        .filter(each -> each.held() || origins.contains(each.name()))
+        .filter(each -> each.held() || snapshotsWithClones.contains(each.name()))
         .map(each -> each.name() + " has a hold or a clone")
         .toList();
   }

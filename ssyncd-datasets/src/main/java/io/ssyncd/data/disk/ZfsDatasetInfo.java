@@ -48,7 +48,7 @@ record ZfsDatasetInfo(
    *
    * @param name the full name, such as {@code tank/www@ssyncd-7-812}
    * @param targetPath the destination of a received dataset that must be renamed, relative to the
-   *     top dataset; null if no destination is recorded. See {@link ZfsReplicaRenameAndRollback}.
+   *     top dataset; null if no destination is recorded. See {@link CrashSafeZfsReplicaOperations}.
    * @param held whether the snapshot has a {@code zfs hold}
    */
   record SnapshotOrBookmark(

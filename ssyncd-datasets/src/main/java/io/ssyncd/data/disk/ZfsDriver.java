@@ -31,7 +31,7 @@ final class ZfsDriver implements DatasetDriver {
   private final Dataset set;
   private final ZfsPool pool;
   private final ZfsOrBtrfsCommandRunner zfs;
-  private final ZfsReplicaRenameAndRollback layout;
+  private final CrashSafeZfsReplicaOperations layout;
 
   /**
    * The latest snapshot that this driver took, if its data equals that of the previous snapshot;
@@ -47,7 +47,7 @@ final class ZfsDriver implements DatasetDriver {
     this.set = set;
     this.pool = new ZfsPool(set, zfs, mounts);
     this.zfs = zfs;
-    this.layout = new ZfsReplicaRenameAndRollback(pool);
+    this.layout = new CrashSafeZfsReplicaOperations(pool);
   }
 
   @Override
@@ -140,7 +140,7 @@ final class ZfsDriver implements DatasetDriver {
     // latest snapshot, which another tool may have taken.
     return !pool.isOpenZfs()
         || !pool
-            .runQueryUsingCache(
+            .runCachedQuery(
                 "get",
                 "-Hpr",
                 "-t",
@@ -226,14 +226,15 @@ final class ZfsDriver implements DatasetDriver {
   public void rollBackReplica(@Nullable GenerationName to, long epoch) throws IOException {
     ZfsReplicaUpdater.discardPartialTransfers(pool, epoch);
     if (to != null) {
-      layout.rollBackReplicaPreservingNewerData(to, epoch);
+      layout.preserveReplicaAndReplaceItWithClone(to, epoch);
     } else if (pool.exists(pool.replica)) {
       layout.preserveEntireReplica(epoch);
     }
   }
 
   @Override
-  public String prepareToPromoteReplica(GenerationName newest, long epoch) throws IOException {
+  public String beginPromotionAndGetLiveDatasetId(GenerationName newest, long epoch)
+      throws IOException {
     pool.invalidateCache();
     ZfsReplicaUpdater.discardPartialTransfers(pool, epoch);
     for (ZfsDatasetInfo part : pool.listTree(pool.replica)) {
@@ -242,7 +243,7 @@ final class ZfsDriver implements DatasetDriver {
           && part.snapshotsAfter(completeSnapshot).stream()
               .anyMatch(each -> each.generation().isPresent())
           && !new ZfsCleanup(pool).rollBackIfNoDataIsLost(part.name(), completeSnapshot)) {
-        layout.rollBackReplicaPreservingNewerData(newest, epoch);
+        layout.preserveReplicaAndReplaceItWithClone(newest, epoch);
         break;
       }
     }
@@ -287,7 +288,7 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public SnapshotOffer offerSnapshotForTransfer(GenerationName name) throws IOException {
+  public SnapshotOffer createSnapshotOffer(GenerationName name) throws IOException {
     return new ZfsSnapshotOffer(pool, name, pool.listReplicaDatasetsOrElseLiveDatasets());
   }
 
@@ -306,13 +307,13 @@ final class ZfsDriver implements DatasetDriver {
   @Override
   public DiskStatus diskStatus() throws IOException {
     List<String> space =
-        pool.runQueryUsingCache("get", "-Hp", "-o", "value", "available,used", pool.poolName());
+        pool.runCachedQuery("get", "-Hp", "-o", "value", "available,used", pool.poolName());
     long free = Long.parseLong(space.get(0));
     ZfsMountPointInspector points = new ZfsMountPointInspector(set, pool);
     return new DiskStatus(
         free,
         free + Long.parseLong(space.get(1)),
-        new ZfsPreservedCopies(pool).names(),
+        new ZfsPreservedCopies(pool).listPreservedCopyNames(),
         points.unreplicatedMounts(),
         pool.isOpenZfs(),
         points.mountPointsWithStrayFiles(),

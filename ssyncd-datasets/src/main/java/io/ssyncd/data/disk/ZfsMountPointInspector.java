@@ -107,7 +107,7 @@ final class ZfsMountPointInspector {
         }
       }
     }
-    obstacles.addAll(findReasonsStrayFilesCannotBeMoved(mountPointsWithStrayFiles()));
+    obstacles.addAll(findReasonsMountPointsCannotBeCleared(mountPointsWithStrayFiles()));
     return obstacles;
   }
 
@@ -117,12 +117,12 @@ final class ZfsMountPointInspector {
    */
   void preserveFilesThatMountingWouldHide(long epoch) throws IOException {
     List<String> strays = mountPointsWithStrayFiles();
-    List<String> immovable = findReasonsStrayFilesCannotBeMoved(strays);
+    List<String> immovable = findReasonsMountPointsCannotBeCleared(strays);
     if (!immovable.isEmpty()) {
       throw DatasetException.refused(String.join("; ", immovable));
     }
     for (String stray : strays) {
-      new ZfsPreservedCopies(pool).preserveFiles(stray, epoch);
+      new ZfsPreservedCopies(pool).moveFilesToPreservedCopy(stray, epoch);
       // Recreate the directory that was just moved away, because the configured mount point may be
       // a symbolic link to that directory.
       Files.createDirectories(toPathAccessibleToThisProcess(Path.of(stray)));
@@ -168,7 +168,8 @@ final class ZfsMountPointInspector {
         .toList();
   }
 
-  private List<String> findReasonsStrayFilesCannotBeMoved(List<String> mountPointsWithStrayFiles) {
+  private List<String> findReasonsMountPointsCannotBeCleared(
+      List<String> mountPointsWithStrayFiles) {
     List<String> reasons = new ArrayList<>();
     for (String stray : mountPointsWithStrayFiles) {
       Path parent = Path.of(stray).getParent();

@@ -45,8 +45,8 @@ record ZfsMountTable(Path procDirectory) {
    */
   Optional<String> findOverlayMountWritingToDataset(String dataset) throws IOException {
     List<Mount> own = read().stream().filter(mount -> mount.belongsTo(dataset)).toList();
-    for (KernelFileWriterScanner.KernelFileWriter overlay :
-        KernelFileWriterScanner.parseOverlayMounts(readMountInfo())) {
+    for (InKernelWriterFinder.KernelFileWriter overlay :
+        InKernelWriterFinder.parseOverlayMounts(readMountInfo())) {
       String upper = ProcMountInfoReader.resolveAllLinks(overlay.path()) + "/";
       if (own.stream().anyMatch(mount -> upper.startsWith(mount.mountPoint() + "/"))) {
         return Optional.of(overlay.name());

@@ -105,7 +105,7 @@ class ZfsOrBtrfsCommandRunner {
   void destroy(SafeToDeleteProof proof, String... arguments) throws IOException {
     proof.requireDeletionAllowed();
     try {
-      retryWhileBusy(List.of(arguments));
+      runRetryingWhileDatasetIsBusy(List.of(arguments));
     } finally {
       outputCache.invalidate();
     }
@@ -114,7 +114,7 @@ class ZfsOrBtrfsCommandRunner {
   /** Runs a command that changes nothing, and returns the lines that it printed. */
   List<String> runReadOnly(List<String> arguments) throws IOException {
     requireNonDestructive(arguments);
-    return retryWhileBusy(arguments);
+    return runRetryingWhileDatasetIsBusy(arguments);
   }
 
   private static void requireNonDestructive(List<String> arguments) {
@@ -128,7 +128,7 @@ class ZfsOrBtrfsCommandRunner {
    * Runs a command, and retries while the dataset is busy. ZFS releases a dataset only shortly
    * after an unmount or a transfer.
    */
-  private List<String> retryWhileBusy(List<String> arguments) throws IOException {
+  private List<String> runRetryingWhileDatasetIsBusy(List<String> arguments) throws IOException {
     for (int tries = 1; ; tries++) {
       try {
         return runWithoutRetry(arguments);
@@ -208,7 +208,11 @@ class ZfsOrBtrfsCommandRunner {
     List<String> words = new ArrayList<>(command);
     words.set(0, findTrustedExecutable(command.get(0)));
     words.addAll(arguments);
-    return new ProcessLauncher(words).runInRootDirectory().useCLocale().trackDescendants().start();
+    return new ProcessLauncher(words)
+        .useRootAsWorkingDirectory()
+        .useCLocale()
+        .trackDescendantsForLaterKill()
+        .start();
   }
 
   /**
@@ -287,7 +291,7 @@ class ZfsOrBtrfsCommandRunner {
 
     @Override
     public void close() throws IOException {
-      child.disableAutomaticKill();
+      child.disableKillOnTimeoutOrClose();
       if (!process.isAlive() && process.exitValue() == 0) {
         // The process has already exited, so this call only closes its pipes.
         process.destroyForcibly();

@@ -74,7 +74,7 @@ final class ZfsPool {
   final String incoming;
   final PreservedCopyNames copyNames;
   final ZfsMountTable mounts;
-  final ZfsIntentLogs intentLogs;
+  final ZfsIntentLogReplayer intentLogs;
   private volatile @Nullable Boolean openZfs;
 
   ZfsPool(Dataset set, ZfsOrBtrfsCommandRunner zfs, ZfsMountTable mounts) {
@@ -85,7 +85,7 @@ final class ZfsPool {
     this.replica = copies + "/" + set.name();
     this.incoming = replica + ".incoming";
     this.copyNames = new PreservedCopyNames(set.name());
-    this.intentLogs = new ZfsIntentLogs(this);
+    this.intentLogs = new ZfsIntentLogReplayer(this);
   }
 
   static String parentDatasetName(String dataset) {
@@ -113,19 +113,18 @@ final class ZfsPool {
   boolean isOpenZfs() throws IOException {
     Boolean known = openZfs;
     if (known == null) {
-      known =
-          runQueryUsingCache("get", "-H", "-o", "property", "all", poolName()).contains("written");
+      known = runCachedQuery("get", "-H", "-o", "property", "all", poolName()).contains("written");
       openZfs = known;
     }
     return known;
   }
 
   String getProperty(String property, String datasetName) throws IOException {
-    return runQueryUsingCache("get", "-Hp", "-o", "value", property, datasetName).get(0);
+    return runCachedQuery("get", "-Hp", "-o", "value", property, datasetName).get(0);
   }
 
   /** Returns the output of a read-only {@code zfs} command, from the cache if possible. */
-  List<String> runQueryUsingCache(String... command) throws IOException {
+  List<String> runCachedQuery(String... command) throws IOException {
     return zfs.outputCache.getOrRun(List.of(command), zfs::runReadOnly);
   }
 
@@ -167,7 +166,7 @@ final class ZfsPool {
     zfs.run(
         "rename",
         dataset,
-        copies + "/" + copyNames.newUnreplicatedCopyName(epoch, usedPreservedCopyNames()));
+        copies + "/" + copyNames.newCopyNameForUnreplicatedData(epoch, usedPreservedCopyNames()));
   }
 
   /**
@@ -195,7 +194,7 @@ final class ZfsPool {
   /** Returns the snapshots in the pool that have clones. */
   Set<String> listSnapshotsWithClones() throws IOException {
     return new HashSet<>(
-        runQueryUsingCache("list", "-Hr", "-t", "filesystem", "-o", "origin", poolName()));
+        runCachedQuery("list", "-Hr", "-t", "filesystem", "-o", "origin", poolName()));
   }
 
   /** Returns the bytes written to a dataset or snapshot since a snapshot. OpenZFS only. */

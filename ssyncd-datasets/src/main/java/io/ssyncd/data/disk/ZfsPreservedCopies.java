@@ -49,7 +49,7 @@ final class ZfsPreservedCopies {
    * #destroyPreservedCopy} accepts. Child datasets that were deleted on the leader are omitted if
    * ssyncd will prune them automatically.
    */
-  List<String> names() throws IOException {
+  List<String> listPreservedCopyNames() throws IOException {
     List<String> names = new ArrayList<>();
     for (String name : pool.usedPreservedCopyNames()) {
       if (pool.copyNames.isPreservedCopyName(name)
@@ -71,7 +71,7 @@ final class ZfsPreservedCopies {
       List<ZfsDatasetInfo> tree, GenerationName name, SafeToDeleteProof failedSafetyCheck)
       throws IOException {
     String copyName =
-        pool.copyNames.newUnreplicatedCopyName(name.epoch(), pool.usedPreservedCopyNames());
+        pool.copyNames.newCopyNameForUnreplicatedData(name.epoch(), pool.usedPreservedCopyNames());
     log.warn(
         "{}. ssyncd keeps this data as the preserved copy {}, which ssyncdctl data lists.",
         failedSafetyCheck,
@@ -88,7 +88,7 @@ final class ZfsPreservedCopies {
    * Preserves a directory or file by renaming it within its parent directory, which needs no
    * copying and no space.
    */
-  void preserveFiles(String path, long epoch) throws IOException {
+  void moveFilesToPreservedCopy(String path, long epoch) throws IOException {
     List<String> taken = new ArrayList<>(pool.usedPreservedCopyNames());
     String copyName = null;
     for (String name :
@@ -97,16 +97,16 @@ final class ZfsPreservedCopies {
         // the name that it chose.
         taken) {
       if (pool.copyNames.isPreservedCopyName(name)
-          && findDirectoryHoldingPreservedFiles(name)
-              .equals(Optional.of(hiddenSiblingPath(path, name)))
-          && !exists(hiddenSiblingPath(path, name))) {
+          && findDirectoryOfPreservedCopy(name)
+              .equals(Optional.of(directoryPathForPreservedCopy(path, name)))
+          && !exists(directoryPathForPreservedCopy(path, name))) {
         copyName = name;
       }
     }
     if (copyName == null) {
-      for (copyName = pool.copyNames.newUnreplicatedCopyName(epoch, taken);
-          exists(hiddenSiblingPath(path, copyName));
-          copyName = pool.copyNames.newUnreplicatedCopyName(epoch, taken)) {
+      for (copyName = pool.copyNames.newCopyNameForUnreplicatedData(epoch, taken);
+          exists(directoryPathForPreservedCopy(path, copyName));
+          copyName = pool.copyNames.newCopyNameForUnreplicatedData(epoch, taken)) {
         taken.add(copyName);
       }
       // Before moving the files, create an empty dataset whose property records their new path.
@@ -115,17 +115,17 @@ final class ZfsPreservedCopies {
       zfs.run(
           "create",
           "-o",
-          FILES_PROPERTY + "=" + hiddenSiblingPath(path, copyName),
+          FILES_PROPERTY + "=" + directoryPathForPreservedCopy(path, copyName),
           pool.copies + "/" + copyName);
     }
     Files.move(
         pool.mounts.toPathAccessibleToThisProcess(path),
-        pool.mounts.toPathAccessibleToThisProcess(hiddenSiblingPath(path, copyName)),
+        pool.mounts.toPathAccessibleToThisProcess(directoryPathForPreservedCopy(path, copyName)),
         StandardCopyOption.ATOMIC_MOVE);
     log.warn(
         "The mount point {} was not empty. Its files are preserved in {}.",
         path,
-        hiddenSiblingPath(path, copyName));
+        directoryPathForPreservedCopy(path, copyName));
   }
 
   /** Destroys a preserved copy, and returns the names of its datasets, snapshots and directory. */
@@ -149,7 +149,7 @@ final class ZfsPreservedCopies {
             .sorted(Comparator.comparingInt(String::length).reversed())
             .toList();
     all.addAll(snapshots);
-    Optional<String> files = findDirectoryHoldingPreservedFiles(name).filter(this::exists);
+    Optional<String> files = findDirectoryOfPreservedCopy(name).filter(this::exists);
     if (files.isPresent()) {
       all.add(files.get());
       for (Mount mount : pool.mounts.read()) {
@@ -180,7 +180,7 @@ final class ZfsPreservedCopies {
    * off a mount point. The path is read from a ZFS property, and is ignored unless the directory is
    * named after the copy.
    */
-  private Optional<String> findDirectoryHoldingPreservedFiles(String name) throws IOException {
+  private Optional<String> findDirectoryOfPreservedCopy(String name) throws IOException {
     String dataset = pool.copies + "/" + name;
     return pool.exists(dataset)
         ? Optional.of(pool.getProperty(FILES_PROPERTY, dataset))
@@ -192,7 +192,7 @@ final class ZfsPreservedCopies {
     return Files.exists(pool.mounts.toPathAccessibleToThisProcess(path), NOFOLLOW_LINKS);
   }
 
-  private static String hiddenSiblingPath(String path, String copyName) {
+  private static String directoryPathForPreservedCopy(String path, String copyName) {
     return Path.of(path).resolveSibling("." + copyName).toString();
   }
 

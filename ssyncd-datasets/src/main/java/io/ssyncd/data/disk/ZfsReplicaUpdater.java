@@ -53,7 +53,7 @@ final class ZfsReplicaUpdater {
 
   private final ZfsPool pool;
   private final ZfsOrBtrfsCommandRunner zfs;
-  private final ZfsReplicaRenameAndRollback layout;
+  private final CrashSafeZfsReplicaOperations layout;
   private final ZfsCleanup deletion;
   private final GenerationName name;
   private final SnapshotOffer from;
@@ -84,7 +84,7 @@ final class ZfsReplicaUpdater {
   ZfsReplicaUpdater(ZfsPool pool, GenerationName name, SnapshotOffer from, long epoch) {
     this.pool = pool;
     this.zfs = pool.zfs;
-    this.layout = new ZfsReplicaRenameAndRollback(pool);
+    this.layout = new CrashSafeZfsReplicaOperations(pool);
     this.deletion = new ZfsCleanup(pool);
     this.name = name;
     this.from = from;
@@ -129,7 +129,7 @@ final class ZfsReplicaUpdater {
               + " uses it as the replica: {}",
           e.getMessage());
       discardPartialTransfers(pool, epoch);
-      layout.rollBackReplicaPreservingNewerData(common.get().generation().orElseThrow(), epoch);
+      layout.preserveReplicaAndReplaceItWithClone(common.get().generation().orElseThrow(), epoch);
       transferWithFullCopyFallback();
     }
   }
@@ -142,12 +142,12 @@ final class ZfsReplicaUpdater {
     // New datasets are received below a staging dataset, which this method destroys. An interrupted
     // rename may have left existing child datasets of the replica there too. Finish the renames
     // first, so that those children are not destroyed.
-    new ZfsReplicaRenameAndRollback(pool).finishPendingRollbackOrReceive(epoch);
+    new CrashSafeZfsReplicaOperations(pool).finishPendingRollbackOrReceive(epoch);
     ZfsCleanup deletion = new ZfsCleanup(pool);
     for (ZfsDatasetInfo part : listDatasetsWithInterruptedReceive(pool)) {
       deletion.discardPartiallyReceivedStream(part);
     }
-    deletion.discardStagedDatasets(epoch);
+    deletion.destroyOrPreserveHalfReceivedDatasets(epoch);
   }
 
   private void validateOffer() throws IOException {
@@ -248,7 +248,7 @@ final class ZfsReplicaUpdater {
    * adds one backup, so a recurring failure could otherwise fill the pool.
    */
   private void failIfTooManyPreservedReplicas() throws IOException {
-    List<String> replaced = layout.listPreservedFormerReplicas();
+    List<String> replaced = layout.listPreservedCopiesOfEntireReplicas();
     if (replaced.size() >= MAX_REPLACED_COPIES) {
       throw DatasetException.refused(
           "ssyncd does not pull another full copy while the preserved copies "
@@ -295,29 +295,30 @@ final class ZfsReplicaUpdater {
             .allMatch(each -> each.generation().isEmpty())) {
       return replicaTree;
     }
-    layout.rollBackReplicaPreservingNewerData(common.get().generation().orElseThrow(), epoch);
+    layout.preserveReplicaAndReplaceItWithClone(common.get().generation().orElseThrow(), epoch);
     return pool.listTree(pool.replica);
   }
 
   private Transfer planTransfer(
-      SnapshotOffer.DatasetOrSubvolume part, Map<String, ZfsDatasetInfo> byGuid)
+      SnapshotOffer.DatasetOrSubvolume offeredDataset, Map<String, ZfsDatasetInfo> byGuid)
       throws IOException {
     List<ZfsDatasetInfo> related =
-        Stream.concat(Stream.of(part.id()), part.incrementalBaseIds().stream())
+        Stream.concat(Stream.of(offeredDataset.id()), offeredDataset.incrementalBaseIds().stream())
             .map(byGuid::get)
             .filter(Objects::nonNull)
             .distinct()
             .toList();
     for (ZfsDatasetInfo own : related) {
-      SnapshotOrBookmark base = newestCommonSnapshot(own, part).orElseThrow();
+      SnapshotOrBookmark base = newestCommonSnapshot(own, offeredDataset).orElseThrow();
       if (own.snapshotsAfter(base).stream().allMatch(each -> each.generation().isEmpty())) {
-        return new Transfer(part, own.name(), own, base.guid());
+        return new Transfer(offeredDataset, own.name(), own, base.guid());
       }
       if (deletion.rollBackIfNoDataIsLost(own.name(), base)) {
-        return new Transfer(part, own.name(), pool.listTree(own.name()).get(0), base.guid());
+        return new Transfer(
+            offeredDataset, own.name(), pool.listTree(own.name()).get(0), base.guid());
       }
     }
-    return new Transfer(part, pool.incoming + "/" + part.id(), null, "");
+    return new Transfer(offeredDataset, pool.incoming + "/" + offeredDataset.id(), null, "");
   }
 
   private static Optional<SnapshotOrBookmark> newestCommonSnapshot(

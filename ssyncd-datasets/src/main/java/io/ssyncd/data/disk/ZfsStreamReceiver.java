@@ -79,7 +79,7 @@ final class ZfsStreamReceiver {
     // The ZFS intent log may hold local writes that are not in the dataset yet. Replay it first, so
     // that ZFS sees those writes and rejects the incoming stream. Otherwise ZFS would silently
     // discard them.
-    pool.intentLogs.replayIfNotYetReplayed(target);
+    pool.intentLogs.replayIntentLogOncePerProcess(target);
     try {
       pool.zfs.runWithInput(
           buildReceiveArguments(target.name()),
@@ -129,17 +129,17 @@ final class ZfsStreamReceiver {
     snapshotsAtStreamEnd = present.subList(0, count);
   }
 
-  private boolean destroySnapshotIfIdenticalToBase(String snapshot, String base)
+  private boolean destroySnapshotIfIdenticalToBase(String snapshot, String incrementalBase)
       throws IOException {
     try {
       SafeToDeleteProof proof =
           SafeToDeleteProof.forDataUnchangedSinceSnapshot(
-              snapshot, pool.changedBytesBetween(base, snapshot) > 0);
+              snapshot, pool.changedBytesBetween(incrementalBase, snapshot) > 0);
       pool.zfs.destroy(proof, "destroy", snapshot);
       log.info(
           "Destroyed the snapshot {}, which was identical to {} and blocked a transfer.",
           snapshot,
-          base);
+          incrementalBase);
       return true;
     } catch (DatasetException e) {
       log.debug("Could not destroy the snapshot {}, so it is kept.", snapshot, e);

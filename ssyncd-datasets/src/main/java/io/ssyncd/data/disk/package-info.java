@@ -1,6 +1,6 @@
 /**
  * Manages datasets on the local disk through the commands {@code zfs} and {@code btrfs}. This
- * package does not depend on the cluster. Start with {@link DatasetDrivers}.
+ * package does not depend on the cluster. Start with {@link DatasetDriverFactory}.
  *
  * <p>OpenZFS's {@code written@} property lags by seconds, and btrfs transaction numbers also
  * advance without writes. The daemon therefore cannot tell from these values whether a dataset has

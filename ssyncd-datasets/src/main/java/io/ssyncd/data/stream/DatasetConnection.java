@@ -98,7 +98,7 @@ final class DatasetConnection {
   }
 
   /** Serves requests until the peer disconnects, which causes an {@link java.io.EOFException}. */
-  void serve(DatasetStreamServer.Handler handler) throws IOException {
+  void serveRequestsUntilDisconnected(DatasetStreamServer.Handler handler) throws IOException {
     tcpSocket.setSoTimeout((int) IDLE_TIMEOUT.toMillis());
     while (true) {
       byte[] request = new byte[requireValidChunkLength(in.readInt())];

@@ -69,7 +69,7 @@ public final class DatasetStreamClient implements AutoCloseable {
    * Sends a request and copies a response of any length to a stream. Returns normally only if the
    * response is complete.
    */
-  public void streamResponse(
+  public void sendRequestAndCopyResponseTo(
       byte[] request, TransferThrottle throttle, OutputStream into, LongAdder receivedBytes)
       throws IOException {
     throttle.streams.acquireUninterruptibly();

@@ -133,7 +133,7 @@ public final class DatasetStreamServer implements AutoCloseable {
     try (socket) {
       DatasetConnection connection = tls.openAsServer(socket);
       open.put(socket, () -> connection.isIdleFor(DatasetConnection.IDLE_TIMEOUT));
-      connection.serve(handler);
+      connection.serveRequestsUntilDisconnected(handler);
     } catch (IOException e) {
       // A failed connection is logged only at debug level, because the member that opened the
       // connection reports the failure.

@@ -73,7 +73,7 @@ class DatasetCatalogueTest {
   void clockJumpOfOneYearPrunesOnlyOneSnapshot() {
     assertThat(
             new SnapshotRetention(0, 3, 0, 0)
-                .selectRetained(
+                .selectSnapshotsToKeep(
                     List.of(
                         generationAt(1),
                         generationAt(2),
@@ -127,7 +127,7 @@ class DatasetCatalogueTest {
     DatasetCatalogue next = before.afterFailover(8, "b", "other", generationAt(1), 2 * MINUTE);
 
     assertThat(next.origin()).containsSubsequence("7-1", "60 s", "7-2", "only on a, c");
-    assertThat(next.snapshotsInLiveDatasetHistory()).containsOnly(generationAt(1));
+    assertThat(next.retainedSnapshotsAndIncrementalBases()).containsOnly(generationAt(1));
     assertThat(next.replicas()).containsOnlyKeys("a", "c");
     assertThat(next.replicas().values()).allMatch(DatasetCatalogue.ReplicaState::diverged);
   }

@@ -14,7 +14,7 @@ class DatasetSnapshotResponseTest {
 
   @Test
   void decodesOldResponseThatLacksUnreplicatedPartsFlag() throws IOException {
-    byte[] response = DatasetCodec.encodeMessage(out -> DatasetCodec.write(out, NEWEST));
+    byte[] response = DatasetCodec.encodeWithFormatByte(out -> DatasetCodec.write(out, NEWEST));
 
     assertThat(DatasetSnapshotResponse.decode(response))
         .isEqualTo(new DatasetSnapshotResponse(NEWEST, false));

@@ -36,7 +36,9 @@ class ReplicaAgeCheckTest {
   }
 
   private Readiness.State readinessAt(long seconds) {
-    return age.evaluate(catalogue, "b", pulled, failing, TimeUnit.SECONDS.toNanos(seconds)).state();
+    return age.evaluateFailoverReadiness(
+            catalogue, "b", pulled, failing, TimeUnit.SECONDS.toNanos(seconds))
+        .state();
   }
 
   private void completeTransfer() {
@@ -51,7 +53,7 @@ class ReplicaAgeCheckTest {
       assertThat(readinessAt(second + 59)).isEqualTo(READY);
     }
     assertThat(readinessAt(700)).isEqualTo(NOT_READY);
-    assertThat(age.evaluate(catalogue, "a", 0, false, Long.MAX_VALUE / 2))
+    assertThat(age.evaluateFailoverReadiness(catalogue, "a", 0, false, Long.MAX_VALUE / 2))
         .isEqualTo(Readiness.READY);
   }
 

@@ -70,7 +70,7 @@ class BtrfsDriverTest extends DriverContract {
   static final class StepDown {
     public static void main(String[] arguments) throws IOException {
       DatasetDriver driver =
-          DatasetDrivers.create(
+          DatasetDriverFactory.create(
               new Dataset(arguments[0], Dataset.FileSystem.BTRFS, arguments[1], arguments[2]));
       driver.makeUnavailableToApplications(EPOCH);
       driver.takeSnapshot(generation(2), generation(1));

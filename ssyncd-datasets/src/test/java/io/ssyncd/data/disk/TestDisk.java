@@ -95,7 +95,9 @@ final class TestDisk {
   private DatasetDriver open() {
     ZfsOrBtrfsCommandRunner program =
         new ZfsOrBtrfsCommandRunner(
-            Stream.concat(host.commandPrefix().stream(), Stream.of(isZfs() ? "zfs" : "btrfs"))
+            Stream.concat(
+                    host.commandPrefixToEnterMountNamespace().stream(),
+                    Stream.of(isZfs() ? "zfs" : "btrfs"))
                 .toList()) {
           private @Nullable ChildProcess last;
 
@@ -233,7 +235,7 @@ final class TestDisk {
    */
   void pull(TestDisk from, int number, Predicate<SnapshotOffer.StreamRequest> breaks)
       throws IOException {
-    SnapshotOffer offer = from.driver.offerSnapshotForTransfer(generation(number));
+    SnapshotOffer offer = from.driver.createSnapshotOffer(generation(number));
     pulledBytes.set(0);
     driver.pullSnapshot(
         generation(number),
@@ -267,7 +269,7 @@ final class TestDisk {
   }
 
   void goLive(int number) throws IOException {
-    String id = driver.prepareToPromoteReplica(generation(number), EPOCH);
+    String id = driver.beginPromotionAndGetLiveDatasetId(generation(number), EPOCH);
     driver.makeAvailableToApplications(EPOCH);
     assertThat(driver.liveDatasetId()).isEqualTo(id);
   }

@@ -274,7 +274,7 @@ class ZfsDriverTest extends DriverContract {
     b.runWithCrashAfterEachCommand(
         () -> {
           if (b.driver.liveDatasetId() == null) {
-            b.driver.prepareToPromoteReplica(generation(1), EPOCH);
+            b.driver.beginPromotionAndGetLiveDatasetId(generation(1), EPOCH);
           }
           b.driver.makeAvailableToApplications(EPOCH);
         });
@@ -372,7 +372,7 @@ class ZfsDriverTest extends DriverContract {
         .hasMessageContaining("broke");
     writeByHand(b.set.name() + "/p");
 
-    b.driver.prepareToPromoteReplica(generation(2), EPOCH);
+    b.driver.beginPromotionAndGetLiveDatasetId(generation(2), EPOCH);
 
     assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(preservedCopyName());
     assertThat(b.fileInCopy(preservedCopyName() + "/p", "text")).hasContent("by hand");
@@ -383,7 +383,7 @@ class ZfsDriverTest extends DriverContract {
     a.zfs("create", a.set.liveLocation() + "/new");
     a.snapshot(2);
     String id =
-        a.driver.offerSnapshotForTransfer(generation(2)).offeredDatasetsOrSubvolumes().get(1).id();
+        a.driver.createSnapshotOffer(generation(2)).offeredDatasetsOrSubvolumes().get(1).id();
     assertThatThrownBy(() -> b.pull(a, 2, request -> request.path().isEmpty()))
         .hasMessageContaining("broke");
     writeByHand(b.set.name() + ".incoming/" + id);
@@ -459,7 +459,7 @@ class ZfsDriverTest extends DriverContract {
 
   @Test
   void refusesToSendIfPathOrBaseSnapshotOrResumeTokenIsInvalid() throws IOException {
-    SnapshotOffer offer = a.driver.offerSnapshotForTransfer(generation(1));
+    SnapshotOffer offer = a.driver.createSnapshotOffer(generation(1));
     for (SnapshotOffer.StreamRequest request :
         List.of(
             new SnapshotOffer.StreamRequest("/../copies", "", ""),

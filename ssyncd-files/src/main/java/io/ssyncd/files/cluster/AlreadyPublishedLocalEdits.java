@@ -44,7 +44,7 @@ final class AlreadyPublishedLocalEdits {
    * saved again with unchanged content. Such a file is recognised by its modification time, which
    * differs from that in {@code installed} although the content is the same.
    */
-  static boolean wouldReplaceFileRewrittenWithSameContent(
+  static boolean wouldReplaceLocallyTouchedFile(
       Manifest installed, Manifest local, Manifest incoming) {
     Map<String, TreeEntry> here = local.byPath();
     Map<String, TreeEntry> after = incoming.byPath();

@@ -35,21 +35,22 @@ final class ConflictCopyDismisser {
       LocalFileSets sets, String set) {
     List<CompletableFuture<ConflictDismissalResult>> results =
         sets.context().link().members().stream()
-            .filter(member -> reportedCopyCount(sets, member, set) > 0)
+            .filter(member -> conflictCopyCountReportedBy(sets, member, set) > 0)
             .map(member -> dismissOnMember(sets, member, set))
             .toList();
     return CompletableFuture.allOf(results.toArray(CompletableFuture[]::new))
         .thenApply(done -> results.stream().map(CompletableFuture::join).toList());
   }
 
-  private static int reportedCopyCount(LocalFileSets sets, ClusterLink.Member member, String set) {
+  private static int conflictCopyCountReportedBy(
+      LocalFileSets sets, ClusterLink.Member member, String set) {
     FileSetMemberState state = sets.peerStates().stateOf(member, set);
     return state == null ? 0 : state.conflictCopies().count();
   }
 
   private static CompletableFuture<ConflictDismissalResult> dismissOnMember(
       LocalFileSets sets, ClusterLink.Member member, String set) {
-    int reported = reportedCopyCount(sets, member, set);
+    int reported = conflictCopyCountReportedBy(sets, member, set);
     Bytes request = FileSetPeerRequest.createDismissConflictCopiesRequest(set).encode();
     CompletableFuture<byte[]> response =
         member.self()
@@ -64,6 +65,6 @@ final class ConflictCopyDismisser {
                 new ConflictDismissalResult(
                     member.name(),
                     reported,
-                    FileSetContext.remoteErrorMessage(member.name(), error)));
+                    SharedFileSetDependencies.remoteErrorMessage(member.name(), error)));
   }
 }

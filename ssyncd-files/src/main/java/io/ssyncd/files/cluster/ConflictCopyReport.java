@@ -59,11 +59,11 @@ record ConflictCopyReport(int count, List<String> newestCopyDescriptions) {
   }
 
   private static String describeOverwrittenEdit(Path root, OverwrittenLocalEdit edit) {
-    if (edit.hasCopy()) {
+    if (edit.hasConflictCopy()) {
       return "the edit of "
           + edit.path()
           + " was overwritten because "
-          + edit.describeCause()
+          + edit.describeWhyOverwritten()
           + ". The conflict copy is "
           + root
           + "/"
@@ -75,7 +75,7 @@ record ConflictCopyReport(int count, List<String> newestCopyDescriptions) {
             : "the change of " + edit.path() + " to " + edit.undoneOwnerAndMode();
     return change
         + " was undone because "
-        + edit.describeCause()
+        + edit.describeWhyOverwritten()
         + ". Repeat the change if you still need it";
   }
 

@@ -1,7 +1,7 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.OverwrittenLocalEdit;
 import java.io.IOException;
@@ -19,8 +19,8 @@ import org.slf4j.LoggerFactory;
 final class ConflictCopyTracker {
   private static final Logger log = LoggerFactory.getLogger(ConflictCopyTracker.class);
 
-  private final LocalTree tree;
-  private final FileSetContext context;
+  private final LocalFileSetDirectory tree;
+  private final SharedFileSetDependencies context;
 
   /**
    * The numbers of the versions that need no further comparison with the conflict copies. The
@@ -33,12 +33,12 @@ final class ConflictCopyTracker {
   private ConflictCopyReport report = ConflictCopyReport.NONE;
   private long retryNanos = System.nanoTime();
 
-  ConflictCopyTracker(LocalTree tree, FileSetContext context) {
+  ConflictCopyTracker(LocalFileSetDirectory tree, SharedFileSetDependencies context) {
     this.tree = tree;
     this.context = context;
   }
 
-  ConflictCopyReport report() {
+  ConflictCopyReport conflictCopyReport() {
     return report;
   }
 
@@ -93,7 +93,7 @@ final class ConflictCopyTracker {
               .blobFetcher()
               .fetchManifest(name, version.manifest(), version.author())
               .manifest();
-      return tree.deleteConflictCopiesMatchingVersion(version.number(), manifest);
+      return tree.deleteConflictCopiesContainedInVersion(version.number(), manifest);
     } catch (IOException e) {
       log.debug(
           "File set {}: cannot compare the conflict copies with version {}.",

@@ -63,7 +63,7 @@ final class FileSetBlobFetcher {
       IntConsumer onProgress)
       throws IOException {
     List<Hash> missing = contents.blobs().findMissing(wanted);
-    List<String> holders = candidateMembers(preferredMember);
+    List<String> holders = membersToFetchFrom(preferredMember);
     int fetched = FileSetPeerRequest.MAX_BLOBS_PER_REQUEST;
     try (BlobStore.Batch batch = contents.blobs().newBatch()) {
       for (int at = 0; at < missing.size(); at += fetched) {
@@ -71,7 +71,7 @@ final class FileSetBlobFetcher {
         // Request at most twice as many blobs as the last response contained. The other member
         // looks up every requested hash, even if only a few blobs fit into its response.
         int end = Math.min(missing.size(), at + 2 * fetched);
-        fetched = fetchNextBatch(set, manifest, missing.subList(at, end), holders, batch);
+        fetched = fetchNextMissingBlobs(set, manifest, missing.subList(at, end), holders, batch);
       }
     }
   }
@@ -81,7 +81,7 @@ final class FileSetBlobFetcher {
    *
    * @param holders the members to try in order; a member that fails is moved to the end
    */
-  private int fetchNextBatch(
+  private int fetchNextMissingBlobs(
       String set, Hash manifest, List<Hash> missing, List<String> holders, BlobStore.Batch batch)
       throws IOException {
     List<String> errors = new ArrayList<>();
@@ -99,7 +99,7 @@ final class FileSetBlobFetcher {
       } catch (InterruptedIOException e) {
         throw e;
       } catch (IOException e) {
-        errors.add(member + ": " + FileSetContext.remoteErrorMessage(member, e));
+        errors.add(member + ": " + SharedFileSetDependencies.remoteErrorMessage(member, e));
         Collections.rotate(holders, -1);
       }
     }
@@ -130,7 +130,7 @@ final class FileSetBlobFetcher {
     return fetched;
   }
 
-  private List<String> candidateMembers(String preferredMember) {
+  private List<String> membersToFetchFrom(String preferredMember) {
     return link.members().stream()
         .filter(member -> !member.self() && !member.witness() && member.reachable())
         .map(ClusterLink.Member::name)
@@ -142,7 +142,7 @@ final class FileSetBlobFetcher {
     Lock requestLock = requestLocks.computeIfAbsent(member, unused -> new ReentrantLock());
     requestLock.lock();
     try {
-      return FileSetContext.await(link.ask(member, request.encode()));
+      return SharedFileSetDependencies.await(link.ask(member, request.encode()));
     } finally {
       requestLock.unlock();
     }

@@ -2,7 +2,7 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.BlobStore;
 import io.ssyncd.files.FileSet;
-import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.ClusterLink;
@@ -27,12 +27,13 @@ import org.jspecify.annotations.Nullable;
  * sessions. Every member runs this service, even a member without file sets, because the version
  * history is cluster-wide state.
  */
-public final class FileSetClusterService extends FileSetOperatorCommands implements ClusterService {
+public final class FileSetClusterService extends AbstractFileSetCommandService
+    implements ClusterService {
   /** Identifies this service's entries in the Raft log; see {@link ClusterService#code}. */
   public static final int CODE = 128;
 
   private final List<FileSet> configured;
-  private final Function<FileSet, LocalTree> treeFactory;
+  private final Function<FileSet, LocalFileSetDirectory> treeFactory;
   private final Path directory;
   private final FileSetTimings timings;
   private final FileSetVersionTable table = new FileSetVersionTable(this::onVersionHistoryChanged);
@@ -52,7 +53,7 @@ public final class FileSetClusterService extends FileSetOperatorCommands impleme
    */
   public FileSetClusterService(
       List<FileSet> configured,
-      Function<FileSet, LocalTree> treeFactory,
+      Function<FileSet, LocalFileSetDirectory> treeFactory,
       BlobStore blobs,
       Path directory) {
     this(configured, treeFactory, blobs, directory, FileSetTimings.DEFAULTS);
@@ -60,7 +61,7 @@ public final class FileSetClusterService extends FileSetOperatorCommands impleme
 
   FileSetClusterService(
       List<FileSet> configured,
-      Function<FileSet, LocalTree> treeFactory,
+      Function<FileSet, LocalFileSetDirectory> treeFactory,
       BlobStore blobs,
       Path directory,
       FileSetTimings timings) {
@@ -72,7 +73,7 @@ public final class FileSetClusterService extends FileSetOperatorCommands impleme
   }
 
   @Override
-  @Nullable LocalFileSets localSetsOrNull() {
+  @Nullable LocalFileSets localFileSetsOrNull() {
     return sets;
   }
 
@@ -110,7 +111,7 @@ public final class FileSetClusterService extends FileSetOperatorCommands impleme
 
   @Override
   public CompletableFuture<byte[]> answer(String from, byte[] question) {
-    return localSetsOrThrow().requestHandler().handle(from, question);
+    return localFileSetsOrThrow().requestHandler().handle(from, question);
   }
 
   private void onVersionHistoryChanged(String set) {

@@ -53,7 +53,7 @@ final class FileSetContentStore {
    * finished, so garbage collection must not run meanwhile.
    */
   @FunctionalInterface
-  interface BlobStoringOperation<T, E extends Exception> {
+  interface OperationThatStoresBlobs<T, E extends Exception> {
     T run() throws IOException, E;
   }
 
@@ -111,7 +111,7 @@ final class FileSetContentStore {
    * @return the manifest's hash
    */
   <E extends Exception> Hash storeAndPinManifest(
-      String fileSetName, String pinPurpose, BlobStoringOperation<Manifest, E> storeContents)
+      String fileSetName, String pinPurpose, OperationThatStoresBlobs<Manifest, E> storeContents)
       throws IOException, E {
     return this.<Hash, E>runWithGarbageCollectionSuspended(
         () -> {
@@ -145,8 +145,8 @@ final class FileSetContentStore {
   }
 
   /** Runs an operation while garbage collection of blobs is suspended. */
-  <T, E extends Exception> T runWithGarbageCollectionSuspended(BlobStoringOperation<T, E> operation)
-      throws IOException, E {
+  <T, E extends Exception> T runWithGarbageCollectionSuspended(
+      OperationThatStoresBlobs<T, E> operation) throws IOException, E {
     gcLock.readLock().lock();
     try {
       return operation.run();
@@ -178,7 +178,7 @@ final class FileSetContentStore {
    * installation is kept only by its publisher, because it may be too large for the other members'
    * disks.
    */
-  Set<Hash> manifestsRetainedBy(String member) {
+  Set<Hash> manifestsThatMemberMustKeep(String member) {
     return manifestHashesOfVersionsWhere(
         each -> each.state() != State.DROPPED || each.author().equals(member));
   }
@@ -205,7 +205,7 @@ final class FileSetContentStore {
       return false;
     }
     try {
-      Set<Hash> named = manifestsRetainedBy(localMemberName);
+      Set<Hash> named = manifestsThatMemberMustKeep(localMemberName);
       named.addAll(pins.values());
       for (Hash manifest : Set.copyOf(named)) {
         if (blobs.has(manifest)) {

@@ -48,7 +48,7 @@ final class FileSetCoordinator {
   private static final Logger log = LoggerFactory.getLogger(FileSetCoordinator.class);
 
   private final LocalFileSets sets;
-  private final FileSetContext context;
+  private final SharedFileSetDependencies context;
   private final ScheduledExecutorService loop;
   private final Map<String, FileSetRolloutPlanner> rolloutPlanners = new HashMap<>();
   private final Set<String> proposing = new HashSet<>();
@@ -105,7 +105,7 @@ final class FileSetCoordinator {
 
   private boolean isRolloutInProgress() {
     return context.table().historiesByFileSet().values().stream()
-        .anyMatch(versions -> versions.inProgress() != null);
+        .anyMatch(versions -> versions.versionBeingRolledOut() != null);
   }
 
   private void executeOnCoordinatorThread(Runnable task) {
@@ -163,7 +163,7 @@ final class FileSetCoordinator {
                             context.timings(),
                             sets.peerStates()::stateOf,
                             (member, version) -> askMemberToReloadService(member, name, version)))
-                .nextStep(
+                .decideNextRolloutStep(
                     versions,
                     sets.peerStates().membersThatRolloutMustWaitFor(name, set),
                     System.nanoTime());
@@ -191,7 +191,7 @@ final class FileSetCoordinator {
           "File set {}: the leader could not confirm that the Raft log entry for a version's next"
               + " rollout step was committed: {}",
           fileSetName,
-          FileSetContext.errorMessage(error));
+          SharedFileSetDependencies.errorMessage(error));
     }
   }
 
@@ -225,7 +225,7 @@ final class FileSetCoordinator {
    * are applied, so that the list of versions is up to date (Raft paper, section 8).
    */
   private void collectGarbageIfDue() {
-    Set<Hash> now = context.contents().manifestsRetainedBy(context.self());
+    Set<Hash> now = context.contents().manifestsThatMemberMustKeep(context.self());
     boolean sweeps = System.nanoTime() - lastGcNanos >= FULL_GC_INTERVAL.toNanos();
     if (now.containsAll(retainedManifests) && !sweeps) {
       retainedManifests = now;
@@ -256,7 +256,7 @@ final class FileSetCoordinator {
     } catch (IOException e) {
       log.warn(
           "Cleanup of unused file contents failed and will be retried: {}",
-          FileSetContext.errorMessage(e));
+          SharedFileSetDependencies.errorMessage(e));
     }
   }
 }

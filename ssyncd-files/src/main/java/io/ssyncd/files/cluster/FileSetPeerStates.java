@@ -88,7 +88,7 @@ final class FileSetPeerStates {
           && !member.witness()
           && member.reachable()
           && pendingRequests.add(member.name())) {
-        requestStates(member.name(), stateDigest);
+        requestFileSetStatesFrom(member.name(), stateDigest);
       }
     }
   }
@@ -101,7 +101,7 @@ final class FileSetPeerStates {
     broadcastLocalStateDigestAndPollPeers(/* pollEvenIfUnchanged= */ true);
   }
 
-  private void requestStates(String member, Bytes stateDigest) {
+  private void requestFileSetStatesFrom(String member, Bytes stateDigest) {
     var unused =
         fetchAndCacheFileSetStates(member, stateDigest)
             .whenComplete((done, error) -> pendingRequests.remove(member));
@@ -188,7 +188,8 @@ final class FileSetPeerStates {
    * @param set this member's configuration of the file set, or null if it has none. For null, all
    *     members except witnesses are returned
    */
-  static List<ClusterLink.Member> membersHoldingSet(ClusterLink link, @Nullable FileSet set) {
+  static List<ClusterLink.Member> membersAssignedToFileSet(
+      ClusterLink link, @Nullable FileSet set) {
     return link.members().stream()
         .filter(member -> !member.witness())
         .filter(
@@ -202,7 +203,7 @@ final class FileSetPeerStates {
    * too long or do not have the file set configured.
    */
   List<ClusterLink.Member> membersThatRolloutMustWaitFor(String name, @Nullable FileSet set) {
-    return membersHoldingSet(link, set).stream()
+    return membersAssignedToFileSet(link, set).stream()
         .filter(member -> member.self() || !isUnresponsivePastTimeout(member.name()))
         .filter(member -> !hasReported(member) || stateOf(member, name) != null)
         .toList();

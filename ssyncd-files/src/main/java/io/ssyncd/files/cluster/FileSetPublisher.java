@@ -5,7 +5,7 @@ import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
-import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.log.Committed;
@@ -25,16 +25,16 @@ import org.jspecify.annotations.Nullable;
 
 /** Publishes files of this member as a new version of a file set. Runs on the file set's thread. */
 final class FileSetPublisher {
-  private final LocalTree tree;
+  private final LocalFileSetDirectory tree;
   private final String name;
-  private final FileSetContext context;
+  private final SharedFileSetDependencies context;
   private final LocallyProposedVersions proposals;
   private final LocallyPublishedVersionTracker ownVersions;
   private final Executor setExecutor;
   private final Supplier<String> publishBlocker;
   private final Map<CompletableFuture<FileSetVersion>, VersionAwaitingRollout> awaited =
       new HashMap<>();
-  private final List<DeferredRequest> deferred = new ArrayList<>();
+  private final List<PublishRequestAwaitingRollout> deferred = new ArrayList<>();
   private int proposalsInFlight;
 
   /**
@@ -49,7 +49,7 @@ final class FileSetPublisher {
    * A request to publish files that is postponed until the current rollout of another version has
    * finished.
    */
-  private record DeferredRequest(
+  private record PublishRequestAwaitingRollout(
       long awaitedVersion, Runnable retry, CompletableFuture<FileSetVersion> done) {}
 
   /**
@@ -58,7 +58,8 @@ final class FileSetPublisher {
    */
   @FunctionalInterface
   private interface ManifestCollector {
-    Manifest collect(Manifest previousVersion) throws IOException, FileSetRefusedException;
+    Manifest storeFilesAndBuildManifest(Manifest previousVersion)
+        throws IOException, FileSetRefusedException;
   }
 
   /**
@@ -69,8 +70,8 @@ final class FileSetPublisher {
    * @param setExecutor runs callbacks on the file set's thread
    */
   FileSetPublisher(
-      LocalTree tree,
-      FileSetContext context,
+      LocalFileSetDirectory tree,
+      SharedFileSetDependencies context,
       LocallyProposedVersions proposals,
       LocallyPublishedVersionTracker ownVersions,
       Supplier<String> publishBlocker,
@@ -97,27 +98,27 @@ final class FileSetPublisher {
     ManifestCollector collector =
         before ->
             sourceDirectory.isPresent()
-                ? tree.prepareForPublishing(sourceDirectory.get(), before, allowMassDeletion)
-                : tree.prepareForPublishing(before, allowMassDeletion);
-    ProposedFilesSource source =
+                ? tree.storeAndCheckFilesToPublish(sourceDirectory.get(), before, allowMassDeletion)
+                : tree.storeAndCheckFilesToPublish(before, allowMassDeletion);
+    ProposedVersionOrigin source =
         sourceDirectory.isEmpty()
-            ? ProposedFilesSource.LIVE_DIRECTORY
-            : ProposedFilesSource.IMPORTED;
+            ? ProposedVersionOrigin.LIVE_DIRECTORY
+            : ProposedVersionOrigin.IMPORTED;
     publish(collector, source, new PublishOptions(note, dryRun), done);
   }
 
   /** Publishes the edits that the last scan of the live directory found. */
   void publishEditsFromLastScan(CompletableFuture<FileSetVersion> done) {
     publish(
-        tree::prepareLastScanForPublishing,
-        ProposedFilesSource.LIVE_DIRECTORY,
-        PublishOptions.withoutDryRun(""),
+        tree::storeAndCheckFilesFromLastScan,
+        ProposedVersionOrigin.LIVE_DIRECTORY,
+        PublishOptions.forRealRollout(""),
         done);
   }
 
   private void publish(
       ManifestCollector collector,
-      ProposedFilesSource source,
+      ProposedVersionOrigin source,
       PublishOptions options,
       CompletableFuture<FileSetVersion> done) {
     Runnable retry = () -> publish(collector, source, options, done);
@@ -134,21 +135,22 @@ final class FileSetPublisher {
               : context.blobFetcher().fetchManifest(name, current.manifest(), current.author());
       Manifest before = currentManifest == null ? Manifest.EMPTY : currentManifest.manifest();
       Hash manifest =
-          contents.storeAndPinManifest(name, "published", () -> collector.collect(before));
+          contents.storeAndPinManifest(
+              name, "published", () -> collector.storeFilesAndBuildManifest(before));
       if (current != null
           && currentManifest != null
           && !options.dryRun()
           && currentManifest
               .digestIgnoringTimes()
               .equals(contents.loadManifest(manifest).digestIgnoringTimes())
-          && (source == ProposedFilesSource.LIVE_DIRECTORY
+          && (source == ProposedVersionOrigin.LIVE_DIRECTORY
               || currentManifest
                   .digestIgnoringTimes()
                   .equals(ManifestCodec.digestIgnoringTimes(tree.readManifestOfLiveDirectory())))) {
         done.complete(current);
       } else {
         ownVersions.recordProposal(history.newestVersionNumber(), manifest, source);
-        proposals.add(history.newestVersionNumber(), manifest, source);
+        proposals.recordProposal(history.newestVersionNumber(), manifest, source);
         proposeNewVersion(history, manifest, options, retry, done);
       }
     } catch (FileSetRefusedException e) {
@@ -200,13 +202,17 @@ final class FileSetPublisher {
                 return named;
               });
       ownVersions.recordProposal(
-          history.newestVersionNumber(), restoredVersion.manifest(), ProposedFilesSource.IMPORTED);
-      proposals.add(
-          history.newestVersionNumber(), restoredVersion.manifest(), ProposedFilesSource.IMPORTED);
+          history.newestVersionNumber(),
+          restoredVersion.manifest(),
+          ProposedVersionOrigin.IMPORTED);
+      proposals.recordProposal(
+          history.newestVersionNumber(),
+          restoredVersion.manifest(),
+          ProposedVersionOrigin.IMPORTED);
       proposeNewVersion(
           history,
           restoredVersion.manifest(),
-          PublishOptions.withoutDryRun("restored from version " + restoredVersion.number()),
+          PublishOptions.forRealRollout("restored from version " + restoredVersion.number()),
           retry,
           done);
     } catch (FileSetRefusedException e) {
@@ -244,7 +250,7 @@ final class FileSetPublisher {
   private @Nullable FileSetVersionHistory historyForPublishOrNullIfDeferred(
       Runnable retry, CompletableFuture<FileSetVersion> done) throws FileSetRefusedException {
     FileSetVersionHistory history = context.table().historyOf(name);
-    FileSetVersion open = history.inProgress();
+    FileSetVersion open = history.versionBeingRolledOut();
     if (open != null) {
       deferOrRejectPublishRequest(open, retry, done);
       return null;
@@ -271,8 +277,8 @@ final class FileSetPublisher {
    * back. For example, an upgraded service may reject its old configuration.
    */
   private boolean hasAppliedCurrentVersion(FileSetVersionHistory history) {
-    FileSetVersion live = history.find(tree.liveVersion());
-    return history.currentVersionNumber() == tree.liveVersion()
+    FileSetVersion live = history.find(tree.installedVersion());
+    return history.currentVersionNumber() == tree.installedVersion()
         || live != null
             && live.state() == State.BACK
             && live.base() == history.currentVersionNumber();
@@ -287,7 +293,7 @@ final class FileSetPublisher {
       FileSetVersion versionInProgress, Runnable retry, CompletableFuture<FileSetVersion> done)
       throws FileSetRefusedException {
     if (!versionInProgress.author().equals(context.self())
-        && versionInProgress.number() != tree.liveVersion()) {
+        && versionInProgress.number() != tree.installedVersion()) {
       throw new FileSetRefusedException(
           RefusalReason.CONFLICT,
           versionInProgress.author()
@@ -295,7 +301,7 @@ final class FileSetPublisher {
               + versionInProgress.number()
               + " first. Try again after that version is installed");
     }
-    deferred.add(new DeferredRequest(versionInProgress.number(), retry, done));
+    deferred.add(new PublishRequestAwaitingRollout(versionInProgress.number(), retry, done));
   }
 
   private void proposeNewVersion(
@@ -337,7 +343,7 @@ final class FileSetPublisher {
     FileSetVersion next =
         context.table().historyOf(name).firstVersionAfter(proposedEntry.precedingVersion());
     if (committed == null) {
-      done.completeExceptionally(FileSetContext.unwrapCause(error));
+      done.completeExceptionally(SharedFileSetDependencies.unwrapCause(error));
     } else if (next == null) {
       done.completeExceptionally(
           new FileSetRefusedException(
@@ -359,15 +365,16 @@ final class FileSetPublisher {
   /**
    * Completes the publish requests whose rollouts have ended, and resumes the deferred requests.
    */
-  void advancePendingPublishRequests() {
+  void completeOrResumePublishRequests() {
     FileSetVersionHistory history = context.table().historyOf(name);
     Map.copyOf(awaited)
         .forEach(
             (done, pending) ->
                 completePublishRequestIfRolloutEnded(
                     history.find(pending.number()), pending, done));
-    if (history.inProgress() == null && history.currentVersionNumber() == tree.liveVersion()) {
-      List<DeferredRequest> ready = List.copyOf(deferred);
+    if (history.versionBeingRolledOut() == null
+        && history.currentVersionNumber() == tree.installedVersion()) {
+      List<PublishRequestAwaitingRollout> ready = List.copyOf(deferred);
       deferred.clear();
       ready.forEach(next -> resumeDeferredRequest(next, history.find(next.awaitedVersion())));
     }
@@ -383,7 +390,7 @@ final class FileSetPublisher {
    * rollback may have removed the edits to be published.
    */
   private void resumeDeferredRequest(
-      DeferredRequest request, @Nullable FileSetVersion precedingVersion) {
+      PublishRequestAwaitingRollout request, @Nullable FileSetVersion precedingVersion) {
     if (precedingVersion != null && precedingVersion.state() == State.BACK) {
       failWithRefusal(
           new FileSetRefusedException(
@@ -433,7 +440,7 @@ final class FileSetPublisher {
    * @param dryRun whether the members only check the version and never install it
    */
   private record PublishOptions(String note, boolean dryRun) {
-    static PublishOptions withoutDryRun(String note) {
+    static PublishOptions forRealRollout(String note) {
       return new PublishOptions(note, /* dryRun= */ false);
     }
   }

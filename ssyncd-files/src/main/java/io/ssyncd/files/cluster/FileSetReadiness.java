@@ -46,7 +46,7 @@ final class FileSetReadiness {
       if (current == null) {
         continue;
       }
-      FileSetMemberState state = worker.state();
+      FileSetMemberState state = worker.stateReportedToPeers();
       Readiness found = determineReadiness(worker, state, current.number());
       OutOfSyncPeriod lag = lags.get(worker.name());
       if (found.equals(Readiness.READY)) {
@@ -62,7 +62,7 @@ final class FileSetReadiness {
       }
       subjects.put("files " + worker.name(), found);
     }
-    for (String name : setsMissingLocally()) {
+    for (String name : fileSetsMissingFromLocalConfig()) {
       subjects.put(
           "files " + name,
           Readiness.notReady("the file set is missing from files.sets on this member"));
@@ -74,9 +74,9 @@ final class FileSetReadiness {
    * Returns the file sets that another member configures for all balancers, but that this member's
    * configuration lacks.
    */
-  private Set<String> setsMissingLocally() {
+  private Set<String> fileSetsMissingFromLocalConfig() {
     List<ClusterLink.Member> balancers =
-        FileSetPeerStates.membersHoldingSet(sets.context().link(), null);
+        FileSetPeerStates.membersAssignedToFileSet(sets.context().link(), null);
     if (balancers.stream().noneMatch(ClusterLink.Member::self)) {
       return Set.of();
     }

@@ -19,20 +19,21 @@ import java.util.concurrent.Executor;
  */
 final class FileSetRequestHandler {
   private final Map<String, FileSetWorker> sets;
-  private final FileSetContext context;
+  private final SharedFileSetDependencies context;
   private final Executor disk;
 
   /** Creates a handler that reads file contents on the {@code disk} executor. */
-  FileSetRequestHandler(Map<String, FileSetWorker> sets, FileSetContext context, Executor disk) {
+  FileSetRequestHandler(
+      Map<String, FileSetWorker> sets, SharedFileSetDependencies context, Executor disk) {
     this.sets = sets;
     this.context = context;
     this.disk = disk;
   }
 
   /** Returns the current state of each of this host's file sets, by name. */
-  SortedMap<String, FileSetMemberState> localStates() {
+  SortedMap<String, FileSetMemberState> localFileSetStates() {
     SortedMap<String, FileSetMemberState> states = new TreeMap<>();
-    sets.forEach((name, set) -> states.put(name, set.state()));
+    sets.forEach((name, set) -> states.put(name, set.stateReportedToPeers()));
     return states;
   }
 
@@ -44,7 +45,7 @@ final class FileSetRequestHandler {
     try {
       FileSetPeerRequest request = FileSetPeerRequest.decode(encodedRequest);
       if (request.kind() == FileSetPeerRequest.RequestType.STATES) {
-        return CompletableFuture.completedFuture(FileSetMemberState.encode(localStates()));
+        return CompletableFuture.completedFuture(FileSetMemberState.encode(localFileSetStates()));
       }
       FileSetWorker set = sets.get(request.set());
       if (set == null) {
@@ -102,7 +103,7 @@ final class FileSetRequestHandler {
    */
   private byte[] readBlobsIfRequesterHoldsFileSet(
       String requestingMember, FileSet set, FileSetPeerRequest request) throws IOException {
-    if (FileSetPeerStates.membersHoldingSet(context.link(), set).stream()
+    if (FileSetPeerStates.membersAssignedToFileSet(context.link(), set).stream()
         .noneMatch(to -> to.name().equals(requestingMember))) {
       throw new IOException(requestingMember + " is not a member of file set " + set.name());
     }

@@ -52,9 +52,9 @@ final class FileSetRolloutPlanner {
    * @param awaitedMembers the members that the rollout waits for
    * @return the step to propose to the Raft log, or null if there is none yet
    */
-  @Nullable FileSetLogEntry nextStep(
+  @Nullable FileSetLogEntry decideNextRolloutStep(
       FileSetVersionHistory versions, List<ClusterLink.Member> awaitedMembers, long nowNanos) {
-    FileSetVersion open = versions.inProgress();
+    FileSetVersion open = versions.versionBeingRolledOut();
     if (open == null || seen == null || !open.equals(seen)) {
       seen = open;
       sinceNanos = nowNanos;

@@ -28,7 +28,7 @@ record FileSetRolloutStepProgress(
     REFUSED
   }
 
-  static FileSetRolloutStepProgress ofWorkInProgress(
+  static FileSetRolloutStepProgress ofRunningStep(
       long version, int completedWorkUnits, String reason) {
     return new FileSetRolloutStepProgress(version, State.WORKING, completedWorkUnits, reason);
   }

@@ -103,7 +103,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
     return settingHashes.get(KEYS.indexOf(SELECTION_KEY));
   }
 
-  boolean sharesDirectoryWith(FileSetSettingsDigest other) {
+  boolean usesSamePhysicalDirectoryAs(FileSetSettingsDigest other) {
     return !directoryId.isEmpty() && directoryId.equals(other.directoryId);
   }
 

@@ -50,11 +50,11 @@ final class FileSetStateFile {
   }
 
   /** Returns the version that the service last reloaded, or 0 if it is unknown. */
-  long reloadedVersion() {
+  long versionLastReloadedByService() {
     return readLong(RELOADED);
   }
 
-  void saveReloadedVersion(long version) throws IOException {
+  void saveVersionLastReloadedByService(long version) throws IOException {
     Properties next = copyProperties();
     next.setProperty(RELOADED, Long.toString(version));
     write(next);
@@ -145,7 +145,7 @@ final class FileSetStateFile {
 
   /**
    * Returns the members that last reported this hash of the {@code exclude} and {@code only}
-   * settings. See {@link FileSelectionMismatchGuard}.
+   * settings. See {@link SameFileSelectionCheck}.
    */
   Set<String> membersWithSameFileFilters(int fileFilterHash) {
     return properties.stringPropertyNames().stream()

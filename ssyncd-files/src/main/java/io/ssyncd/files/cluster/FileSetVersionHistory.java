@@ -35,7 +35,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
    * Returns the version that is being rolled out, which means that the members are checking,
    * installing or reloading it. Returns null if there is none.
    */
-  @Nullable FileSetVersion inProgress() {
+  @Nullable FileSetVersion versionBeingRolledOut() {
     FileSetVersion last = all.isEmpty() ? null : all.get(all.size() - 1);
     return last != null && (last.state() == State.STAGED || last.state() == State.LIVE)
         ? last
@@ -78,7 +78,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
       if (next != null) {
         return isSameProposal(next, stage) ? Outcome.DUPLICATE : Outcome.CONFLICT;
       }
-      return inProgress() == null && stage.precedingVersion() == newestVersionNumber()
+      return versionBeingRolledOut() == null && stage.precedingVersion() == newestVersionNumber()
           ? Outcome.APPLIED
           : Outcome.CONFLICT;
     }
@@ -128,11 +128,12 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
               State.STAGED,
               null));
       int keeps = Math.max(1, Math.min(stage.versionsToKeep(), FileSetLogEntry.MAX_KEEP));
-      return new FileSetVersionHistory(next, keeps, stage.dryRun()).withoutOldestVersions();
+      return new FileSetVersionHistory(next, keeps, stage.dryRun()).trimmedToRetentionLimit();
     }
     FileSetLogEntry.ChangeState move = (FileSetLogEntry.ChangeState) entry;
     next.replaceAll(each -> each.number() == move.version() ? withNewState(each, move) : each);
-    return new FileSetVersionHistory(next, retentionLimit, newestIsDryRun).withoutOldestVersions();
+    return new FileSetVersionHistory(next, retentionLimit, newestIsDryRun)
+        .trimmedToRetentionLimit();
   }
 
   private static FileSetVersion withNewState(
@@ -153,7 +154,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
    * the oldest first. The limit applies separately to successfully rolled-out versions and to all
    * others, so that failed versions never evict a good one.
    */
-  private FileSetVersionHistory withoutOldestVersions() {
+  private FileSetVersionHistory trimmedToRetentionLimit() {
     List<FileSetVersion> retained = new ArrayList<>(all);
     for (boolean proven : new boolean[] {true, false}) {
       List<FileSetVersion> some =

@@ -4,7 +4,7 @@ import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
-import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.OverwrittenLocalEdit.Cause;
 import java.io.IOException;
 import java.time.Duration;
@@ -24,13 +24,13 @@ final class FileSetVersionInstaller {
   private static final Logger log = LoggerFactory.getLogger(FileSetVersionInstaller.class);
 
   private final String name;
-  private final LocalTree tree;
+  private final LocalFileSetDirectory tree;
   private final FileSetStateFile stateFile;
-  private final FileSetContext context;
+  private final SharedFileSetDependencies context;
   private final FileSetContentStore contents;
   private final LocallyProposedVersions proposals;
   private final LocallyPublishedVersionTracker ownVersions;
-  private final ServiceReloadState reloadState;
+  private final LoadedVersionTracker reloadState;
   private final VersionInstaller installer;
   private final ServiceReloader reloader;
 
@@ -45,9 +45,9 @@ final class FileSetVersionInstaller {
    *     operations
    */
   FileSetVersionInstaller(
-      LocalTree tree,
+      LocalFileSetDirectory tree,
       FileSetStateFile stateFile,
-      FileSetContext context,
+      SharedFileSetDependencies context,
       LocallyProposedVersions proposals,
       LocallyPublishedVersionTracker ownVersions,
       Runnable reportState) {
@@ -58,7 +58,7 @@ final class FileSetVersionInstaller {
     this.contents = context.contents();
     this.proposals = proposals;
     this.ownVersions = ownVersions;
-    this.reloadState = new ServiceReloadState(stateFile);
+    this.reloadState = new LoadedVersionTracker(stateFile);
     this.installer =
         new VersionInstaller(
             tree, stateFile, context, proposals, ownVersions, reloadState, reportState);
@@ -101,7 +101,7 @@ final class FileSetVersionInstaller {
    */
   private @Nullable FileSetVersion targetVersion() {
     FileSetVersionHistory now = context.table().historyOf(name);
-    FileSetVersion open = now.inProgress();
+    FileSetVersion open = now.versionBeingRolledOut();
     return open != null && open.state() == State.STAGED ? open : now.current();
   }
 
@@ -109,7 +109,7 @@ final class FileSetVersionInstaller {
    * Performs the next pending installation step, if any. After a failure, does nothing until the
    * retry delay has passed.
    */
-  void runNextInstallStep() {
+  void advanceInstallOfTargetVersion() {
     installer.repairBlobsIfInstalledManifestMissing();
     FileSetVersion wanted = targetVersion();
     long number = wanted == null ? 0 : wanted.number();
@@ -132,18 +132,18 @@ final class FileSetVersionInstaller {
         stateFile.saveVersionWithLocalEditsAwaitingRollout(0);
       }
       FileSetRolloutStepProgress reloaded = reloadState.progress();
-      if (reloaded.version() != number && reloaded.version() != tree.liveVersion()) {
+      if (reloaded.version() != number && reloaded.version() != tree.installedVersion()) {
         // Discard the result of the last service reload. It refers to a version that is neither
         // installed nor about to be installed, such as one that was rolled back.
-        reloadState.resetProgressToLastReloadedVersion();
+        reloadState.resetReloadProgressToLastSuccess();
       }
       failedVersion = 0;
       lagReason = wanted == null ? impossibleRollbackMessageOrEmpty() : "";
     } catch (FileSetRefusedException e) {
       context.counters().countRefusal(e.reason());
-      recordFailure(number, context.timings().refusedRetryDelay(), e);
+      recordInstallFailureAndDelayRetry(number, context.timings().refusedRetryDelay(), e);
     } catch (IOException e) {
-      recordFailure(number, context.timings().retryDelay(), e);
+      recordInstallFailureAndDelayRetry(number, context.timings().retryDelay(), e);
     }
   }
 
@@ -160,7 +160,7 @@ final class FileSetVersionInstaller {
    * roll back to; otherwise an empty string.
    */
   private String impossibleRollbackMessageOrEmpty() {
-    FileSetVersion live = context.table().historyOf(name).find(tree.liveVersion());
+    FileSetVersion live = context.table().historyOf(name).find(tree.installedVersion());
     return live == null || live.state() != State.BACK
         ? ""
         : "version "
@@ -170,11 +170,15 @@ final class FileSetVersionInstaller {
             + tree.fileSetConfig().path().resolve(".ssyncd/aside");
   }
 
-  private void recordFailure(long version, Duration retryDelay, Exception failure) {
+  private void recordInstallFailureAndDelayRetry(
+      long version, Duration retryDelay, Exception failure) {
     failedVersion = version;
     retryAtNanos = System.nanoTime() + retryDelay.toNanos();
     String text =
-        "version " + version + " cannot be applied: " + FileSetContext.errorMessage(failure);
+        "version "
+            + version
+            + " cannot be applied: "
+            + SharedFileSetDependencies.errorMessage(failure);
     if (!text.equals(lagReason)) {
       log.warn("File set {}: {}", name, text);
     }
@@ -185,12 +189,13 @@ final class FileSetVersionInstaller {
     return targetVersion.state() == State.STAGED
         ? !preparationProgress()
             .hasVersionAndState(targetVersion.number(), FileSetRolloutStepProgress.State.READY)
-        : targetVersion.number() != tree.liveVersion() || reloadState.isReloadDue(targetVersion);
+        : targetVersion.number() != tree.installedVersion()
+            || reloadState.isReloadDue(targetVersion);
   }
 
   private void prepareInstallAndReloadAsNeeded(FileSetVersion targetVersion)
       throws IOException, FileSetRefusedException {
-    if (targetVersion.number() != tree.liveVersion()) {
+    if (targetVersion.number() != tree.installedVersion()) {
       installer.fetchStageAndCheck(targetVersion);
       if (targetVersion.state() == State.STAGED) {
         return;

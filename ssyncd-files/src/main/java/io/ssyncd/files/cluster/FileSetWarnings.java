@@ -30,10 +30,10 @@ final class FileSetWarnings {
     this.set = worker.tree().fileSetConfig();
   }
 
-  static List<Warning> collect(LocalFileSets sets, FileSetWorker worker) {
+  static List<Warning> collectWarningsForLocalFileSet(LocalFileSets sets, FileSetWorker worker) {
     FileSetWarnings warnings = new FileSetWarnings(sets, worker);
-    warnings.addMemberWarnings();
-    warnings.addLocalWarnings();
+    warnings.addWarningsFromMemberReports();
+    warnings.addWarningsAboutThisMember();
     return warnings.all;
   }
 
@@ -91,8 +91,8 @@ final class FileSetWarnings {
         .toList();
   }
 
-  private void addWarning(WarningCatalogue entry, String text) {
-    all.add(createWarning(entry, text));
+  private void addWarning(WarningCatalogue warningType, String text) {
+    all.add(createWarning(warningType, text));
   }
 
   private void addLagWarning(ClusterLink.Member member, String text) {
@@ -100,20 +100,20 @@ final class FileSetWarnings {
     all.add(WarningField.MEMBER.addToWarningIfAbsent(warning, member.name()));
   }
 
-  private Warning createWarning(WarningCatalogue entry, String text) {
-    return createWarning(entry, set.name(), text);
+  private Warning createWarning(WarningCatalogue warningType, String text) {
+    return createWarning(warningType, set.name(), text);
   }
 
-  private static Warning createWarning(WarningCatalogue entry, String set, String text) {
-    return entry.createWarning(
+  private static Warning createWarning(WarningCatalogue warningType, String set, String text) {
+    return warningType.createWarning(
         "file set " + set + ": " + text,
-        WarningField.SUBJECT.withValue(WarningSubjectNames.ofFileSet(set)));
+        WarningField.SUBJECT.withValue(WarningSubjectNames.subjectForFileSet(set)));
   }
 
-  private void addMemberWarnings() {
+  private void addWarningsFromMemberReports() {
     FileSetVersion current = sets.context().table().historyOf(set.name()).current();
     List<ClusterLink.Member> members =
-        FileSetPeerStates.membersHoldingSet(sets.context().link(), set);
+        FileSetPeerStates.membersAssignedToFileSet(sets.context().link(), set);
     List<String> copies = new ArrayList<>();
     SortedMap<String, String> others = new TreeMap<>();
     membersWithoutFileSetReplication()
@@ -126,9 +126,9 @@ final class FileSetWarnings {
         }
         continue;
       }
-      FileSetSettingsDigest own = worker.state().settingsDigest();
+      FileSetSettingsDigest own = worker.stateReportedToPeers().settingsDigest();
       List<String> keys = own.namesOfDifferingSettings(state.settingsDigest());
-      if (!member.self() && own.sharesDirectoryWith(state.settingsDigest())) {
+      if (!member.self() && own.usesSamePhysicalDirectoryAs(state.settingsDigest())) {
         others.put(
             member.name(), "shares one directory with this member, so it holds no separate copy");
       } else if (!keys.isEmpty()) {
@@ -182,7 +182,7 @@ final class FileSetWarnings {
         .toList();
   }
 
-  private void addLocalWarnings() {
+  private void addWarningsAboutThisMember() {
     List<Path> conflictCopyDirectories = worker.conflictDirectories();
     if (!conflictCopyDirectories.isEmpty()) {
       addWarning(

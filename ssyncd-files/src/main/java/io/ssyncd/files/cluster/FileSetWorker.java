@@ -3,7 +3,7 @@ package io.ssyncd.files.cluster;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.Hash;
-import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.ScanDepth;
@@ -42,14 +42,14 @@ final class FileSetWorker implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(FileSetWorker.class);
 
   private final String name;
-  private final LocalTree tree;
-  private final FileSetContext context;
+  private final LocalFileSetDirectory tree;
+  private final SharedFileSetDependencies context;
   private final FileSetVersionInstaller installer;
   private final FileSetPublisher publishing;
   private final LocalEditPublisher edits;
   private final ConflictCopyTracker copies;
   private final FileSetStateFile stateFile;
-  private final FileSelectionMismatchGuard selectionGuard;
+  private final SameFileSelectionCheck selectionGuard;
   private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
   private final AtomicBoolean wakePending = new AtomicBoolean();
   private final Thread thread;
@@ -73,10 +73,10 @@ final class FileSetWorker implements AutoCloseable {
 
   /** Creates the worker. It neither runs nor accesses the disk before {@link #start}. */
   FileSetWorker(
-      LocalTree tree,
+      LocalFileSetDirectory tree,
       FileSetStateFile stateFile,
-      FileSetContext context,
-      FileSelectionMismatchGuard selectionGuard) {
+      SharedFileSetDependencies context,
+      SameFileSelectionCheck selectionGuard) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.context = context;
@@ -92,7 +92,7 @@ final class FileSetWorker implements AutoCloseable {
             context,
             proposals,
             ownVersions,
-            selectionGuard::publishBlockedReason,
+            selectionGuard::findReasonNotToPublish,
             this::execute);
     this.edits = new LocalEditPublisher(tree, context, publishing);
     this.copies = new ConflictCopyTracker(tree, context);
@@ -117,7 +117,7 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /** Returns the local directory. Only the file set's thread may call its blocking methods. */
-  LocalTree tree() {
+  LocalFileSetDirectory tree() {
     return tree;
   }
 
@@ -187,7 +187,7 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /** Returns the state that is reported to other members. Never blocks. */
-  FileSetMemberState state() {
+  FileSetMemberState stateReportedToPeers() {
     return state;
   }
 
@@ -238,8 +238,8 @@ final class FileSetWorker implements AutoCloseable {
    * from garbage collection. Garbage collection would otherwise delete them if the cluster has
    * pruned that version from its history.
    */
-  private void restoreStateAtStartup() {
-    Hash installedManifestHash = stateFile.manifestHashOf(tree.liveVersion());
+  private void pinInstalledVersionAndLoadConflictCopies() {
+    Hash installedManifestHash = stateFile.manifestHashOf(tree.installedVersion());
     if (installedManifestHash != null) {
       context.contents().pinManifest(name, "held", installedManifestHash);
     }
@@ -266,7 +266,7 @@ final class FileSetWorker implements AutoCloseable {
 
   private void runLoop() {
     long pauseMs = 0;
-    execute(this::restoreStateAtStartup);
+    execute(this::pinInstalledVersionAndLoadConflictCopies);
     while (!stopRequested && !isWorkerRestartPendingAndIdle()) {
       try {
         Runnable task = tasks.poll(pauseMs, TimeUnit.MILLISECONDS);
@@ -274,10 +274,10 @@ final class FileSetWorker implements AutoCloseable {
           task.run();
         }
         recordContentsOfFilesBeingEdited();
-        installer.runNextInstallStep();
+        installer.advanceInstallOfTargetVersion();
         copies.deleteCopiesMatchingRolledOutVersions();
         conflictDirectories = tree.conflictDirectories();
-        if (scannedVersion != tree.liveVersion() || tree.isScanDue()) {
+        if (scannedVersion != tree.installedVersion() || tree.isScanDue()) {
           scan(ScanDepth.CHANGED_FILES);
         }
         if (!compared) {
@@ -285,11 +285,11 @@ final class FileSetWorker implements AutoCloseable {
         }
         if (digest != null
             && compared
-            && scannedVersion == tree.liveVersion()
+            && scannedVersion == tree.installedVersion()
             && tree.isUnchangedForSettleTime()) {
           edits.publishIfDueOrWarnOfUnpublishedEdits(matchesLiveVersion, digest);
         }
-        publishing.advancePendingPublishRequests();
+        publishing.completeOrResumePublishRequests();
         updateStateReportedToPeers();
         selectionGuard.saveMembersWithSameFileFilters();
         Duration maxPause =
@@ -303,7 +303,7 @@ final class FileSetWorker implements AutoCloseable {
       } catch (InterruptedException e) {
         stopRequested = true;
       } catch (UncheckedIOException e) {
-        lastScanError = "the files cannot be read: " + FileSetContext.errorMessage(e);
+        lastScanError = "the files cannot be read: " + SharedFileSetDependencies.errorMessage(e);
         log.warn("File set {}: {}", name, lastScanError);
         state = initialState();
         pauseMs = context.timings().refusedRetryDelay().toMillis();
@@ -346,7 +346,7 @@ final class FileSetWorker implements AutoCloseable {
     long began = System.nanoTime();
     // Set scannedVersion before scanning, so that a failed scan is retried on the regular schedule
     // rather than immediately.
-    scannedVersion = tree.liveVersion();
+    scannedVersion = tree.installedVersion();
     digest = null;
     matchesLiveVersion = false;
     compared = false;
@@ -371,7 +371,7 @@ final class FileSetWorker implements AutoCloseable {
           (e instanceof IOException || directoryMissing
                   ? "the files cannot be read: "
                   : "edits cannot be published: ")
-              + FileSetContext.errorMessage(e);
+              + SharedFileSetDependencies.errorMessage(e);
       if (depth
           == ScanDepth
               // Advance the time of the last full scan even though this scan failed. Otherwise the
@@ -424,7 +424,7 @@ final class FileSetWorker implements AutoCloseable {
         installer.reloadProgress(),
         settingsDigest,
         FileSetLogEntry.truncate(lastScanError),
-        copies.report(),
+        copies.conflictCopyReport(),
         "");
   }
 
@@ -442,7 +442,7 @@ final class FileSetWorker implements AutoCloseable {
       text = FileSetMemberState.WITHHELD_PREFIX + UnpublishablePath.describe(withheld);
     }
     return new FileSetMemberState(
-        tree.liveVersion(),
+        tree.installedVersion(),
         matchesLiveVersion && withheld.isEmpty(),
         digest,
         lastFullScanManifest,
@@ -451,7 +451,7 @@ final class FileSetWorker implements AutoCloseable {
         installer.reloadProgress(),
         settingsDigest,
         FileSetLogEntry.truncate(text.isEmpty() ? edits.describeUnpublishedEdits() : text),
-        copies.report(),
+        copies.conflictCopyReport(),
         FileSetLogEntry.truncate(UnpublishablePath.describe(withheld)));
   }
 

@@ -5,7 +5,7 @@ import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
-import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.LocalFileSetDirectory;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -23,8 +23,8 @@ final class LocalEditPublisher {
   private static final Set<RefusalReason> TRANSIENT_REASONS =
       Set.of(RefusalReason.CONFLICT, RefusalReason.BUSY, RefusalReason.BOUND);
 
-  private final LocalTree tree;
-  private final FileSetContext context;
+  private final LocalFileSetDirectory tree;
+  private final SharedFileSetDependencies context;
   private final FileSetPublisher publishing;
   private boolean publishInProgress;
   private long retryAtNanos = System.nanoTime();
@@ -32,7 +32,8 @@ final class LocalEditPublisher {
   private volatile @Nullable RefusalReason reason;
   private volatile String problem = "";
 
-  LocalEditPublisher(LocalTree tree, FileSetContext context, FileSetPublisher publishing) {
+  LocalEditPublisher(
+      LocalFileSetDirectory tree, SharedFileSetDependencies context, FileSetPublisher publishing) {
     this.tree = tree;
     this.context = context;
     this.publishing = publishing;
@@ -61,14 +62,14 @@ final class LocalEditPublisher {
     FileSetVersionHistory now = context.table().historyOf(tree.fileSetConfig().name());
     if (matchesLiveVersion
         || now.current() == null
-        || tree.liveVersion() != now.currentVersionNumber()) {
+        || tree.installedVersion() != now.currentVersionNumber()) {
       problem = "";
       reason = null;
       refusedDigest = null;
     } else if (!tree.fileSetConfig().auto()) {
       problem = FileSetMemberState.UNPUBLISHED_PREFIX;
     } else if (!publishInProgress
-        && now.inProgress() == null
+        && now.versionBeingRolledOut() == null
         && !directoryDigest.equals(refusedDigest)
         && System.nanoTime() - retryAtNanos >= 0) {
       publishInProgress = true;
@@ -105,7 +106,7 @@ final class LocalEditPublisher {
     if (reason == RefusalReason.BOUND) {
       retryAtNanos = System.nanoTime() + context.timings().refusedRetryDelay().toNanos();
     }
-    String why = version == null ? FileSetContext.errorMessage(error) : version.why();
+    String why = version == null ? SharedFileSetDependencies.errorMessage(error) : version.why();
     problem = FileSetMemberState.UNPUBLISHED_PREFIX + ": " + why;
   }
 }

@@ -1,7 +1,7 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSet;
-import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.ClusterLink;
 import java.nio.file.Path;
@@ -28,8 +28,8 @@ final class LocalFileSets implements AutoCloseable {
    */
   private static final int MAX_QUEUED_READS = 64;
 
-  private final FileSetContext shared;
-  private final Function<FileSet, LocalTree> treeFactory;
+  private final SharedFileSetDependencies shared;
+  private final Function<FileSet, LocalFileSetDirectory> treeFactory;
   private final Path directory;
   private final SortedMap<String, FileSetWorker> sets = new ConcurrentSkipListMap<>();
   private final Map<String, FileSet> configured = new ConcurrentHashMap<>();
@@ -45,7 +45,7 @@ final class LocalFileSets implements AutoCloseable {
   private final FileSetPeerStates peers;
 
   LocalFileSets(
-      Function<FileSet, LocalTree> treeFactory,
+      Function<FileSet, LocalFileSetDirectory> treeFactory,
       Path directory,
       FileSetVersionTable table,
       FileSetContentStore contents,
@@ -61,9 +61,9 @@ final class LocalFileSets implements AutoCloseable {
             .findFirst()
             .orElseThrow();
     FileSetBlobFetcher fetch = new FileSetBlobFetcher(link, contents, counters);
-    shared = new FileSetContext(link, self, table, contents, fetch, counters, timings);
+    shared = new SharedFileSetDependencies(link, self, table, contents, fetch, counters, timings);
     requestHandler = new FileSetRequestHandler(sets, shared, disk);
-    peers = new FileSetPeerStates(link, requestHandler::localStates, timings);
+    peers = new FileSetPeerStates(link, requestHandler::localFileSetStates, timings);
   }
 
   /** Adds a file set. Must be called before {@link #start}. */
@@ -80,7 +80,7 @@ final class LocalFileSets implements AutoCloseable {
         treeFactory.apply(set),
         stateFile,
         shared,
-        new FileSelectionMismatchGuard(set, shared.link(), peers, stateFile));
+        new SameFileSelectionCheck(set, shared.link(), peers, stateFile));
   }
 
   /**
@@ -117,7 +117,7 @@ final class LocalFileSets implements AutoCloseable {
     sets.values().forEach(FileSetWorker::start);
   }
 
-  FileSetContext context() {
+  SharedFileSetDependencies context() {
     return shared;
   }
 

@@ -23,7 +23,7 @@ import java.util.Set;
 final class LocallyProposedVersions {
   private final String self;
 
-  private final Map<Proposal, ProposedFilesSource> sourceByProposal = new HashMap<>();
+  private final Map<Proposal, ProposedVersionOrigin> sourceByProposal = new HashMap<>();
 
   /**
    * Proposals whose edits have since been undone locally. Raft may still commit them once a quorum
@@ -43,7 +43,7 @@ final class LocallyProposedVersions {
    *
    * @param precedingVersion the number of the newest version at the time of the proposal
    */
-  void add(long precedingVersion, Hash manifest, ProposedFilesSource source) {
+  void recordProposal(long precedingVersion, Hash manifest, ProposedVersionOrigin source) {
     sourceByProposal.keySet().removeIf(each -> each.precedingVersion() != precedingVersion);
     sourceByProposal.put(new Proposal(precedingVersion, manifest), source);
     withdrawn.removeIf(
@@ -56,7 +56,7 @@ final class LocallyProposedVersions {
    */
   void markLocalEditProposalsWithdrawn() {
     sourceByProposal.entrySet().stream()
-        .filter(each -> each.getValue() == ProposedFilesSource.LIVE_DIRECTORY)
+        .filter(each -> each.getValue() == ProposedVersionOrigin.LIVE_DIRECTORY)
         .forEach(each -> withdrawn.add(each.getKey()));
   }
 
@@ -70,7 +70,7 @@ final class LocallyProposedVersions {
 
   /** Returns whether this member proposed the version from its live directory. */
   boolean wasProposedHereFromLiveDirectory(FileSetVersionHistory versions, FileSetVersion version) {
-    return wasProposedHereFrom(versions, version, ProposedFilesSource.LIVE_DIRECTORY);
+    return wasProposedHereFrom(versions, version, ProposedVersionOrigin.LIVE_DIRECTORY);
   }
 
   /**
@@ -79,11 +79,11 @@ final class LocallyProposedVersions {
    * older version.
    */
   boolean wasProposedHereFromImportedFiles(FileSetVersionHistory versions, FileSetVersion version) {
-    return wasProposedHereFrom(versions, version, ProposedFilesSource.IMPORTED);
+    return wasProposedHereFrom(versions, version, ProposedVersionOrigin.IMPORTED);
   }
 
   private boolean wasProposedHereFrom(
-      FileSetVersionHistory versions, FileSetVersion version, ProposedFilesSource source) {
+      FileSetVersionHistory versions, FileSetVersion version, ProposedVersionOrigin source) {
     return sourceByProposal.entrySet().stream()
         .anyMatch(
             each ->

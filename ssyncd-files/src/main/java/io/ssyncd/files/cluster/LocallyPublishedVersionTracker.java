@@ -3,7 +3,7 @@ package io.ssyncd.files.cluster;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
-import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.Manifest;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -31,9 +31,9 @@ final class LocallyPublishedVersionTracker {
   private static final int MAX_PROPOSALS = 256;
 
   private final String name;
-  private final LocalTree tree;
+  private final LocalFileSetDirectory tree;
   private final FileSetStateFile stateFile;
-  private final FileSetContext context;
+  private final SharedFileSetDependencies context;
 
   /**
    * A proposal to publish the live directory as a new version.
@@ -44,7 +44,7 @@ final class LocallyPublishedVersionTracker {
   record VersionProposal(long precedingVersion, long installedVersion, Hash manifest) {}
 
   LocallyPublishedVersionTracker(
-      LocalTree tree, FileSetStateFile stateFile, FileSetContext context) {
+      LocalFileSetDirectory tree, FileSetStateFile stateFile, SharedFileSetDependencies context) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.stateFile = stateFile;
@@ -57,13 +57,13 @@ final class LocallyPublishedVersionTracker {
    * earlier proposal with the same preceding version and manifest. Call this before proposing the
    * version to the Raft log.
    */
-  void recordProposal(long precedingVersion, Hash manifest, ProposedFilesSource source)
+  void recordProposal(long precedingVersion, Hash manifest, ProposedVersionOrigin source)
       throws IOException {
     List<VersionProposal> all = new ArrayList<>(stateFile.pendingVersionProposals());
     all.removeIf(
         each -> each.precedingVersion() == precedingVersion && each.manifest().equals(manifest));
-    if (source == ProposedFilesSource.LIVE_DIRECTORY) {
-      all.add(new VersionProposal(precedingVersion, tree.liveVersion(), manifest));
+    if (source == ProposedVersionOrigin.LIVE_DIRECTORY) {
+      all.add(new VersionProposal(precedingVersion, tree.installedVersion(), manifest));
     }
     stateFile.savePendingVersionProposals(
         all.subList(Math.max(0, all.size() - MAX_PROPOSALS), all.size()));
@@ -118,7 +118,7 @@ final class LocallyPublishedVersionTracker {
 
   private boolean backUpIfRolledBackAndCheckFinished(
       FileSetVersionHistory versions, VersionProposal proposal) throws IOException {
-    long live = tree.liveVersion();
+    long live = tree.installedVersion();
     if (live == 0 || versions.firstVersionAfter(proposal.precedingVersion()) == null) {
       return false;
     }

@@ -1,11 +1,11 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
-import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.LocalEditsBlockReloadException;
+import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.OverwrittenLocalEdit.Cause;
 import java.io.IOException;
@@ -22,12 +22,12 @@ final class ServiceReloader {
   private static final Logger log = LoggerFactory.getLogger(ServiceReloader.class);
 
   private final String name;
-  private final LocalTree tree;
+  private final LocalFileSetDirectory tree;
   private final FileSetStateFile stateFile;
-  private final FileSetContext context;
+  private final SharedFileSetDependencies context;
   private final FileSetContentStore contents;
   private final VersionInstaller installer;
-  private final ServiceReloadState reloadState;
+  private final LoadedVersionTracker reloadState;
   private final Runnable publishState;
 
   /** The version whose reload is blocked by local edits, or 0 if there is none. */
@@ -42,11 +42,11 @@ final class ServiceReloader {
    *     reload, because a reload may take long
    */
   ServiceReloader(
-      LocalTree tree,
+      LocalFileSetDirectory tree,
       FileSetStateFile stateFile,
-      FileSetContext context,
+      SharedFileSetDependencies context,
       VersionInstaller installer,
-      ServiceReloadState reloadState,
+      LoadedVersionTracker reloadState,
       Runnable publishState) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
@@ -64,19 +64,20 @@ final class ServiceReloader {
     long number = current.number();
     boolean retry =
         reloadState.progress().hasVersionAndState(number, FileSetRolloutStepProgress.State.REFUSED);
-    reloadState.setProgress(FileSetRolloutStepProgress.ofWorkInProgress(number, 0, ""));
+    reloadState.setProgress(FileSetRolloutStepProgress.ofRunningStep(number, 0, ""));
     publishState.run();
     // Save 0 (unknown) as the service's loaded version before reloading. If the reload fails or is
     // interrupted, the state file then does not name a version that the service may no longer have.
-    stateFile.saveReloadedVersion(0);
+    stateFile.saveVersionLastReloadedByService(0);
     try {
       reloadServiceKeepingEditsIfPossible(current, retry);
     } catch (FileSetRefusedException e) {
       reloadState.setProgress(
-          FileSetRolloutStepProgress.ofRefusedStep(number, FileSetContext.errorMessage(e)));
+          FileSetRolloutStepProgress.ofRefusedStep(
+              number, SharedFileSetDependencies.errorMessage(e)));
       throw e;
     }
-    stateFile.saveReloadedVersion(number);
+    stateFile.saveVersionLastReloadedByService(number);
     reloadState.setProgress(FileSetRolloutStepProgress.ofCompletedStep(number));
   }
 
@@ -97,7 +98,7 @@ final class ServiceReloader {
       throws IOException, FileSetRefusedException {
     try {
       tree.runReloadCommand();
-    } catch (EditsRefusedException e) {
+    } catch (LocalEditsBlockReloadException e) {
       if (blockedVersion != current.number()) {
         blockedVersion = current.number();
         blockedSinceNanos = System.nanoTime();
@@ -110,7 +111,7 @@ final class ServiceReloader {
           && System.nanoTime() - blockedSinceNanos < timeoutNanos) {
         throw e;
       }
-      moveEditsToConflictCopiesAndReload(current, Cause.CHECK_FAILED, e);
+      retryReloadWithoutLocalEdits(current, Cause.CHECK_FAILED, e);
     } catch (FileSetRefusedException e) {
       if (earlierAttemptFailed
           || current.state() != State.PROVEN
@@ -121,7 +122,7 @@ final class ServiceReloader {
               .equals(liveDirectoryDigestOrNull())) {
         throw e;
       }
-      moveEditsToConflictCopiesAndReload(current, Cause.RELOAD_FAILED, e);
+      retryReloadWithoutLocalEdits(current, Cause.RELOAD_FAILED, e);
     }
     blockedVersion = 0;
   }
@@ -135,15 +136,14 @@ final class ServiceReloader {
     }
   }
 
-  private void moveEditsToConflictCopiesAndReload(
-      FileSetVersion current, Cause cause, Exception failure)
+  private void retryReloadWithoutLocalEdits(FileSetVersion current, Cause cause, Exception failure)
       throws IOException, FileSetRefusedException {
     log.warn(
         "File set {}: the service failed to reload version {} together with the local edits, so the"
             + " edits are moved to conflict copies: {}",
         name,
         current.number(),
-        FileSetContext.errorMessage(failure));
+        SharedFileSetDependencies.errorMessage(failure));
     installer.fetchStageAndCheck(current);
     installer.switchTo(current, cause);
     tree.runReloadCommand();

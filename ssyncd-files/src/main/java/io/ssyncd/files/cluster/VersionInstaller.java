@@ -3,15 +3,15 @@ package io.ssyncd.files.cluster;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.Hash;
-import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.OverwrittenLocalEdit.Cause;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Installs a file set version on this member: {@link FileSetVersionPreparer} fetches and checks the
- * files, and {@link FileSetVersionSwitcher} moves them into the live directory. This class also
+ * Installs a file set version on this member: {@link FileSetVersionStager} fetches and checks the
+ * files, and {@link LiveDirectorySwitcher} moves them into the live directory. This class also
  * keeps a copy of the replaced version for a rollback. Runs on the file set's thread, unless a
  * method says otherwise.
  */
@@ -23,13 +23,13 @@ final class VersionInstaller {
   private static final int MAX_SWITCH_FAILURES = 3;
 
   private final String name;
-  private final LocalTree tree;
-  private final FileSetContext context;
+  private final LocalFileSetDirectory tree;
+  private final SharedFileSetDependencies context;
   private final LocallyProposedVersions proposals;
-  private final ServiceReloadState reloadState;
-  private final InstalledVersionBlobRepairer rollbackCopy;
-  private final FileSetVersionPreparer preparation;
-  private final FileSetVersionSwitcher versionSwitch;
+  private final LoadedVersionTracker reloadState;
+  private final BlobStoreRepairTask rollbackCopy;
+  private final FileSetVersionStager preparation;
+  private final LiveDirectorySwitcher versionSwitch;
 
   private int switchFailures;
 
@@ -39,12 +39,12 @@ final class VersionInstaller {
    * @param publishState publishes this member's state before an operation that may take long
    */
   VersionInstaller(
-      LocalTree tree,
+      LocalFileSetDirectory tree,
       FileSetStateFile stateFile,
-      FileSetContext context,
+      SharedFileSetDependencies context,
       LocallyProposedVersions proposals,
       LocallyPublishedVersionTracker ownVersions,
-      ServiceReloadState reloadState,
+      LoadedVersionTracker reloadState,
       Runnable publishState) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
@@ -52,13 +52,11 @@ final class VersionInstaller {
     this.proposals = proposals;
     this.reloadState = reloadState;
     this.rollbackCopy =
-        new InstalledVersionBlobRepairer(
-            tree, context.contents(), context.timings().refusedRetryDelay());
+        new BlobStoreRepairTask(tree, context.contents(), context.timings().refusedRetryDelay());
     this.preparation =
-        new FileSetVersionPreparer(
-            tree, context, proposals, publishState, reloadState::setProgress);
+        new FileSetVersionStager(tree, context, proposals, publishState, reloadState::setProgress);
     this.versionSwitch =
-        new FileSetVersionSwitcher(tree, stateFile, context, proposals, ownVersions);
+        new LiveDirectorySwitcher(tree, stateFile, context, proposals, ownVersions);
   }
 
   /** Returns the progress of the newest version that this member had to stage and check. */
@@ -95,9 +93,11 @@ final class VersionInstaller {
     } catch (IOException e) {
       // Stage the version again at the next attempt, because the failed switch may have damaged the
       // staged files.
-      preparation.forgetStagedVersion();
+      preparation.invalidateStagedVersion();
       if (++switchFailures >= MAX_SWITCH_FAILURES) {
-        String why = "the new files cannot be moved into place: " + FileSetContext.errorMessage(e);
+        String why =
+            "the new files cannot be moved into place: "
+                + SharedFileSetDependencies.errorMessage(e);
         reloadState.setProgress(FileSetRolloutStepProgress.ofRefusedStep(next.number(), why));
         switchFailures = 0;
       }
@@ -113,8 +113,8 @@ final class VersionInstaller {
    */
   void switchTo(FileSetVersion next, Cause cause) throws IOException {
     versionSwitch.switchTo(next, cause);
-    preparation.forgetStagedVersion();
-    reloadState.resetProgressToLastReloadedVersion();
+    preparation.invalidateStagedVersion();
+    reloadState.resetReloadProgressToLastSuccess();
   }
 
   /**
@@ -122,7 +122,7 @@ final class VersionInstaller {
    * manifest is missing from the blob store. Testing for the manifest is cheap.
    */
   void repairBlobsIfInstalledManifestMissing() {
-    rollbackCopy.repairIfManifestMissing(installedManifestHash());
+    rollbackCopy.rebuildBlobsIfManifestMissing(installedManifestHash());
   }
 
   /**
@@ -150,7 +150,7 @@ final class VersionInstaller {
   }
 
   private @Nullable Hash installedManifestHash() {
-    long live = tree.liveVersion();
+    long live = tree.installedVersion();
     return live == 0 ? null : manifestHashOf(live);
   }
 }

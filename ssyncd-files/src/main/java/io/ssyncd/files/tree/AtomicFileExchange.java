@@ -43,7 +43,7 @@ final class AtomicFileExchange {
    *
    * @return false if nothing changed, because the file system or libc lacks the operation
    */
-  static boolean exchange(Path source, Path target) throws IOException {
+  static boolean tryExchange(Path source, Path target) throws IOException {
     for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       int error = rename(source, target, RENAME_EXCHANGE);
       if (error == Errno.ENOENT.intValue()) {

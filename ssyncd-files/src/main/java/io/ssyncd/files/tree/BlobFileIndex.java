@@ -61,7 +61,7 @@ final class BlobFileIndex {
   synchronized @Nullable BlobLocation find(Hash hash) throws IOException {
     loadIndexOnce();
     BlobLocation location = locations.get(hash);
-    if (location != null && unverified.contains(hash) && !location.matchesHash(hash)) {
+    if (location != null && unverified.contains(hash) && !location.storedContentMatchesHash(hash)) {
       log.warn(
           "The stored file content {} in {} is damaged. It will be fetched again when it is"
               + " needed.",
@@ -107,7 +107,7 @@ final class BlobFileIndex {
         // If the index already has an intact copy of this blob, keep that location, because the
         // copy in the file being indexed may be damaged.
         BlobLocation other = locations.get(each.getKey());
-        if (other == null || !other.matchesHash(each.getKey())) {
+        if (other == null || !other.storedContentMatchesHash(each.getKey())) {
           locations.put(each.getKey(), each.getValue());
           unverified.add(each.getKey());
         }
@@ -187,7 +187,7 @@ final class BlobFileIndex {
 
   /**
    * Removes all unreferenced blobs from the index, and returns the blob files to pass to {@link
-   * #compact}.
+   * #removeUnreferencedBlobsFrom}.
    *
    * <p>This method also indexes any new blob files, but returns them only from the next call on.
    * Their blobs may be in use although they are too new to appear in {@code referenced}, so
@@ -210,7 +210,7 @@ final class BlobFileIndex {
    * Rewrites or deletes a file so that no unreferenced blob stays on disk, because a blob may be a
    * private key.
    */
-  synchronized void compact(Path file) throws IOException {
+  synchronized void removeUnreferencedBlobsFrom(Path file) throws IOException {
     Map<Hash, BlobLocation> all = readLocations(file);
     List<Hash> used =
         all.keySet().stream()
@@ -228,13 +228,13 @@ final class BlobFileIndex {
       }
     }
     if (!rest.isEmpty()) {
-      addDurably(rest);
+      writePackFileAndFsync(rest);
     }
     Files.deleteIfExists(file);
     indexedFiles.remove(file);
   }
 
-  private void addDurably(BlobPack pack) throws IOException {
+  private void writePackFileAndFsync(BlobPack pack) throws IOException {
     writeBlobFileAtomically(
         pack.fileName(),
         to -> {

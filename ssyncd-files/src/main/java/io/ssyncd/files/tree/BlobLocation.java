@@ -55,7 +55,7 @@ record BlobLocation(Path file, long offset, long length) {
    * Reads the blob and returns whether it has the given hash. Returns false if the file is missing
    * or truncated.
    */
-  boolean matchesHash(Hash hash) throws IOException {
+  boolean storedContentMatchesHash(Hash hash) throws IOException {
     MessageDigest digest = Hash.newDigest();
     byte[] buffer = FileContentIo.threadLocalBuffer().array();
     try (InputStream from = open(0)) {

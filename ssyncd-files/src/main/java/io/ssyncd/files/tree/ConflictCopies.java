@@ -1,6 +1,6 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.OverwrittenLocalEdit;
@@ -37,13 +37,13 @@ final class ConflictCopies {
    * The limit on conflict copies (saved local edits) that no operator has dismissed. At this limit,
    * the member rejects file set changes that could create more copies.
    */
-  static final int MAX_COPIES = 2 * FileSetContentRules.MAX_FILES;
+  static final int MAX_COPIES = 2 * FileSetContentValidator.MAX_FILES;
 
   /**
    * When the undismissed conflict copies reach this total size, a member rejects changes that could
    * add more.
    */
-  static final long MAX_BYTES = 10 * FileSetContentRules.MAX_TOTAL_BYTES;
+  static final long MAX_BYTES = 10 * FileSetContentValidator.MAX_TOTAL_BYTES;
 
   private static final int MAX_NAME_BYTES = 255;
 
@@ -51,11 +51,11 @@ final class ConflictCopies {
 
   private final Path root;
   private final Path copiesDirectory;
-  private final DiskWriteObserver writeObserver;
+  private final BeforeDiskWriteHook writeObserver;
   private final ConflictCopyIndex records;
 
-  ConflictCopies(Path root, DiskWriteObserver writeObserver) {
-    Path own = root.resolve(FileSetContentRules.METADATA_DIRECTORY);
+  ConflictCopies(Path root, BeforeDiskWriteHook writeObserver) {
+    Path own = root.resolve(FileSetContentValidator.METADATA_DIRECTORY);
     this.root = root;
     this.copiesDirectory = own.resolve("aside");
     this.writeObserver = writeObserver;
@@ -67,8 +67,8 @@ final class ConflictCopies {
    * and late writes reach the copy. The caller must call {@link #syncCopiesAndIndexToDisk} before
    * it replaces or deletes the live file.
    */
-  void saveByHardLink(Path file, String path, Cause cause, long previousVersion, long version)
-      throws IOException {
+  void hardLinkAsConflictCopy(
+      Path file, String path, Cause cause, long previousVersion, long version) throws IOException {
     Path to = chooseCopyPath(file, path, version);
     if (!Files.exists(to, LinkOption.NOFOLLOW_LINKS)) {
       writeObserver.beforeWrite("keep " + path);
@@ -83,7 +83,7 @@ final class ConflictCopies {
    * Moves a file or a complete directory out of the live directory, and records it as a conflict
    * copy.
    */
-  void saveByMove(Path file, String path, Cause cause, long previousVersion, long version)
+  void moveToConflictCopy(Path file, String path, Cause cause, long previousVersion, long version)
       throws IOException {
     Path to = chooseCopyPath(file, path, version);
     records.add(
@@ -96,10 +96,10 @@ final class ConflictCopies {
 
   /**
    * Records overwritten changes that have no content to save, such as deletions and mode changes
-   * (see {@link RevertedLocalChanges#findRevertedChanges}). The caller must call {@link
-   * #syncCopiesAndIndexToDisk} afterwards.
+   * (see {@link RevertedLocalChanges#findUndoneDeletionsAndPermissionChanges}). The caller must
+   * call {@link #syncCopiesAndIndexToDisk} afterwards.
    */
-  void recordUndoneDeletionsAndMetadataChanges(
+  void recordRevertedDeletionsAndMetadataEdits(
       Map<String, String> editedStateByPath, Cause cause, long previousVersion, long version)
       throws IOException {
     for (Map.Entry<String, String> each : editedStateByPath.entrySet()) {
@@ -217,7 +217,7 @@ final class ConflictCopies {
     boolean complete = true;
     for (OverwrittenLocalEdit each : records.listConflicts()) {
       TreeEntry entry = entries.get(each.path());
-      if (!each.hasCopy()
+      if (!each.hasConflictCopy()
           && version >= each.previousVersion()
           && each.undoneOwnerAndMode().equals(RevertedLocalChanges.describeOwnerAndMode(entry))) {
         // This conflict report says that an installation undid a local deletion, owner change or
@@ -264,7 +264,7 @@ final class ConflictCopies {
           stat.fileType() == FileStat.FILE
               && stat.size() == entry.size()
               && new BlobLocation(copy, 0, stat.size())
-                  .matchesHash(Objects.requireNonNull(entry.hash()));
+                  .storedContentMatchesHash(Objects.requireNonNull(entry.hash()));
       case LINK ->
           stat.fileType() == FileStat.LINK
               && Files.readSymbolicLink(copy).toString().equals(entry.target());
@@ -287,11 +287,11 @@ final class ConflictCopies {
    * size limit. Only copies that no operator has dismissed count. Such copies are never deleted to
    * make space.
    */
-  void requireCopyCountAndSizeBelowLimits() throws IOException, FileSetRefusedException {
+  void throwIfConflictCopyLimitReached() throws IOException, FileSetRefusedException {
     List<OverwrittenLocalEdit> copies = records.listConflicts();
     long bytes =
         copies.stream()
-            .filter(OverwrittenLocalEdit::hasCopy)
+            .filter(OverwrittenLocalEdit::hasConflictCopy)
             .mapToLong(each -> root.resolve(each.conflictCopyPath()).toFile().length())
             .sum();
     if (copies.size() >= MAX_COPIES || bytes >= MAX_BYTES) {
@@ -347,7 +347,7 @@ final class ConflictCopies {
           "Deleting the old conflict copies in {}, because the number of conflict copy directories"
               + " exceeds the file set's 'keep' setting.",
           each);
-      StagedTree.deleteAll(each);
+      VersionStagingDirectory.deleteDirectoryRecursively(each);
     }
   }
 }

@@ -35,12 +35,12 @@ final class ConflictCopyIndex {
   private static final Logger log = LoggerFactory.getLogger(ConflictCopyIndex.class);
 
   private final Path file;
-  private final DiskWriteObserver writeObserver;
+  private final BeforeDiskWriteHook writeObserver;
   private final Map<String, OverwrittenLocalEdit> byCopy = new LinkedHashMap<>();
   private @Nullable FileStat loadedStat;
   private boolean dirty;
 
-  ConflictCopyIndex(Path metadataDirectory, DiskWriteObserver writeObserver) {
+  ConflictCopyIndex(Path metadataDirectory, BeforeDiskWriteHook writeObserver) {
     this.file = metadataDirectory.resolve("displaced");
     this.writeObserver = writeObserver;
   }
@@ -61,7 +61,7 @@ final class ConflictCopyIndex {
   }
 
   private static String deduplicationKey(OverwrittenLocalEdit edit) {
-    return edit.hasCopy()
+    return edit.hasConflictCopy()
         ? edit.conflictCopyPath()
         : edit.path() + '\0' + edit.undoneOwnerAndMode();
   }

@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
 public final class DiskBlobStore implements BlobStore {
   private static final Logger log = LoggerFactory.getLogger(DiskBlobStore.class);
 
-  final BulkFileWorkThrottle throttle = new BulkFileWorkThrottle();
+  final FileProcessingThrottle throttle = new FileProcessingThrottle();
   private final Path directory;
   private final BlobFileIndex files;
   private final long minFreeBytes;
@@ -233,7 +233,7 @@ public final class DiskBlobStore implements BlobStore {
     IOException failure = null;
     for (Path each : files.pruneIndexAndListFilesToCompact(referenced)) {
       try {
-        files.compact(each);
+        files.removeUnreferencedBlobsFrom(each);
       } catch (IOException e) {
         // Continue with the other blob files. If the disk is full, compacting them frees the space
         // that a later attempt on this file needs.

@@ -1,10 +1,10 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.FileSet;
-import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
-import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.LocalEditsBlockReloadException;
+import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.OverwrittenLocalEdit;
@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
  *   <li>{@code displaced}: the list of conflict copies that are still reported
  * </ul>
  */
-public final class DiskFileSetTree implements LocalTree {
+public final class DiskFileSetTree implements LocalFileSetDirectory {
   /**
    * The version number used to stage files for the check command before they are published. Such
    * files have no real version number yet.
@@ -54,7 +54,7 @@ public final class DiskFileSetTree implements LocalTree {
 
   private final FileSet set;
   private final DiskBlobStore blobs;
-  private final DiskWriteObserver writeObserver;
+  private final BeforeDiskWriteHook writeObserver;
   private final Path metadataDirectory;
   private final FileSetExcludeRules excludes;
   private final FileSetScanner scanner;
@@ -77,15 +77,15 @@ public final class DiskFileSetTree implements LocalTree {
 
   /** Creates the tree for a file set whose directory need not exist yet. */
   public DiskFileSetTree(FileSet set, DiskBlobStore blobs) {
-    this(set, blobs, DiskWriteObserver.NONE, System::nanoTime);
+    this(set, blobs, BeforeDiskWriteHook.NONE, System::nanoTime);
   }
 
   DiskFileSetTree(
-      FileSet set, DiskBlobStore blobs, DiskWriteObserver writeObserver, LongSupplier nanoClock) {
+      FileSet set, DiskBlobStore blobs, BeforeDiskWriteHook writeObserver, LongSupplier nanoClock) {
     this.set = set;
     this.blobs = blobs;
     this.writeObserver = writeObserver;
-    this.metadataDirectory = set.path().resolve(FileSetContentRules.METADATA_DIRECTORY);
+    this.metadataDirectory = set.path().resolve(FileSetContentValidator.METADATA_DIRECTORY);
     this.excludes = new FileSetExcludeRules(set.exclude(), set.only());
     this.scanner = new FileSetScanner(set.path(), set.path(), excludes, blobs.throttle);
     this.watch = new FileSetWatcher(set.path(), excludes, set.settle(), nanoClock);
@@ -111,7 +111,7 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public boolean isUnchangedForSettleTime() {
-    return watch.isReadyToPublish();
+    return watch.haveEditsSettledOrMaxDelayExpired();
   }
 
   @Override
@@ -121,7 +121,7 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public void setFileChangeListener(Runnable listener) {
-    watch.startNotifyingOfFileChanges(listener);
+    watch.startFileChangeListenerThread(listener);
   }
 
   @Override
@@ -145,11 +145,12 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public Manifest readManifestOfLiveDirectory() throws IOException, FileSetRefusedException {
-    return capturePublishableTree().manifest();
+    return scanAndBuildPublishableTree().manifest();
   }
 
-  private PublishableTree capturePublishableTree() throws IOException, FileSetRefusedException {
-    return treeBuilder.buildWithoutWaitingForEditsToStop(
+  private PublishableTree scanAndBuildPublishableTree()
+      throws IOException, FileSetRefusedException {
+    return treeBuilder.buildTreeWithoutWaitingForEditsToSettle(
         scanDirectory(ScanDepth.CHANGED_FILES), markers.installedVersionMarker());
   }
 
@@ -170,14 +171,14 @@ public final class DiskFileSetTree implements LocalTree {
     FileSetScanResult now =
         scanner.scan(depth, markers.installedVersionMarker().leftoverDirectories());
     lastScan = now;
-    installer.recordLocalEdits(now);
+    installer.addLocalEditsToHistory(now);
     return now;
   }
 
   @Override
   public void recordLocalEditsInHistory() throws IOException, FileSetRefusedException {
-    if (watch.mayFilesHaveChangedSinceLastScan() && liveVersion() != 0) {
-      installer.recordLocalEdits(
+    if (watch.mayFilesHaveChangedSinceLastScan() && installedVersion() != 0) {
+      installer.addLocalEditsToHistory(
           scanner.scan(
               ScanDepth.CHANGED_FILES, markers.installedVersionMarker().leftoverDirectories()));
     }
@@ -186,25 +187,28 @@ public final class DiskFileSetTree implements LocalTree {
   @Override
   public Manifest scan(ScanDepth depth) throws IOException, FileSetRefusedException {
     return treeBuilder
-        .scanForAutomaticPublishing(() -> scanDirectory(depth), markers::installedVersionMarker)
+        .scanAndBuildTreeForAutomaticPublishing(
+            () -> scanDirectory(depth), markers::installedVersionMarker)
         .manifest();
   }
 
   @Override
-  public Manifest prepareForPublishing(Manifest before, boolean force)
+  public Manifest storeAndCheckFilesToPublish(Manifest before, boolean force)
       throws IOException, FileSetRefusedException {
     PublishableTree collected =
-        storeFilesAndRunPrePublishChecks(capturePublishableTree(), before, force);
+        storeFilesAndRunPrePublishChecks(scanAndBuildPublishableTree(), before, force);
     omitted = collected.pathsLeftUnpublished();
     return collected.manifest();
   }
 
   @Override
-  public Manifest prepareLastScanForPublishing(Manifest before)
+  public Manifest storeAndCheckFilesFromLastScan(Manifest before)
       throws IOException, FileSetRefusedException {
-    PublishableTree last = treeBuilder.lastScannedTreeIfUpToDate(liveVersion());
+    PublishableTree last = treeBuilder.lastScannedTreeIfUpToDate(installedVersion());
     return storeFilesAndRunPrePublishChecks(
-            last == null ? capturePublishableTree() : last, before, /* allowMassDeletion= */ false)
+            last == null ? scanAndBuildPublishableTree() : last,
+            before,
+            /* allowMassDeletion= */ false)
         .manifest();
   }
 
@@ -219,10 +223,10 @@ public final class DiskFileSetTree implements LocalTree {
   private PublishableTree storeFilesAndRunPrePublishChecks(
       PublishableTree scannedTree, Manifest previousVersion, boolean allowMassDeletion)
       throws IOException, FileSetRefusedException {
-    conflictCopies.requireCopyCountAndSizeBelowLimits();
+    conflictCopies.throwIfConflictCopyLimitReached();
     if (!allowMassDeletion) {
-      FileToBlobStoreCopier.rejectMassDeletion(
-          excludes.keepPathsMatchingIncludePatterns(previousVersion), scannedTree.manifest());
+      FileToBlobStoreCopier.throwIfMostFilesWereDeleted(
+          excludes.filterManifestByIncludePatterns(previousVersion), scannedTree.manifest());
     }
     PublishableTree stored = treeBuilder.copyFilesToBlobStore(scannedTree);
     runCheckCommand(stored.manifest());
@@ -231,18 +235,18 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public Manifest prepareForPublishing(Path from, Manifest before, boolean force)
+  public Manifest storeAndCheckFilesToPublish(Path from, Manifest before, boolean force)
       throws IOException, FileSetRefusedException {
     Manifest next =
         new FileSetScanner(from, set.path(), excludes, blobs.throttle)
             .scan(ScanDepth.ALL_FILES, Set.of())
             .manifest();
     if (!force) {
-      FileToBlobStoreCopier.rejectMassDeletion(
-          excludes.keepPathsMatchingIncludePatterns(before), next);
+      FileToBlobStoreCopier.throwIfMostFilesWereDeleted(
+          excludes.filterManifestByIncludePatterns(before), next);
     }
     List<String> changed =
-        new FileToBlobStoreCopier(blobs).storeContentsAndListChangedPaths(from, next);
+        new FileToBlobStoreCopier(blobs).storeBlobsAndListFilesChangedSinceScan(from, next);
     if (!changed.isEmpty()) {
       throw FileToBlobStoreCopier.changedWhileReadingException(changed.get(0));
     }
@@ -280,9 +284,10 @@ public final class DiskFileSetTree implements LocalTree {
       // check command.
       return;
     }
-    FileSetContentRules.validateEntries(next.entries());
-    Manifest selected = excludes.keepPathsMatchingIncludePatterns(next);
-    FileSetContentRules.checkLinks(selected.entries(), set.path().toString());
+    FileSetContentValidator.validateEntries(next.entries());
+    Manifest selected = excludes.filterManifestByIncludePatterns(next);
+    FileSetContentValidator.checkSymlinksStayInsideFileSet(
+        selected.entries(), set.path().toString());
     FileSetScanner.checkLocaleCanEncodePaths(selected);
     FileSetScanResult live = lastScanIfNoFileChangedSince();
     if (live == null) {
@@ -290,33 +295,33 @@ public final class DiskFileSetTree implements LocalTree {
           scanner.scan(
               ScanDepth.CHANGED_FILES, markers.installedVersionMarker().leftoverDirectories());
     }
-    live.checkVersionCanBeInstalled();
-    installer.recordLocalEdits(live);
-    if (version > liveVersion()
+    live.throwIfInstallIsBlocked();
+    installer.addLocalEditsToHistory(live);
+    if (version > installedVersion()
         && differsFromInstalledVersion(Manifest.of(live.entries.values()))) {
-      conflictCopies.requireCopyCountAndSizeBelowLimits();
+      conflictCopies.throwIfConflictCopyLimitReached();
     }
     blobs.checkSpaceForStaging(set.path(), selected);
     installer.ensureMetadataDirectory();
-    new FileOwnerResolver().checkOwnerAndGroupNamesOnThisHost(selected, metadataDirectory);
-    StagedTree staged = stagedTree(version);
+    new FileOwnerResolver().requireOwnersAndGroupsResolveToSameNames(selected, metadataDirectory);
+    VersionStagingDirectory staged = stagedTree(version);
     try {
-      staged.stageAndCheck(selected, live, commandRunner, done);
+      staged.stageVersionAndRunCheckCommand(selected, live, commandRunner, done);
       blobs.sync();
       NativeFiles.syncFileSystem(metadataDirectory);
     } catch (IOException | FileSetRefusedException e) {
-      staged.delete();
+      staged.deleteStagingDirectories();
       throw e;
     }
   }
 
-  private StagedTree stagedTree(long version) {
-    return new StagedTree(metadataDirectory, version, blobs, writeObserver);
+  private VersionStagingDirectory stagedTree(long version) {
+    return new VersionStagingDirectory(metadataDirectory, version, blobs, writeObserver);
   }
 
   @Override
   public void discardStagedVersion(long version) throws IOException {
-    stagedTree(version).delete();
+    stagedTree(version).deleteStagingDirectories();
   }
 
   @Override
@@ -326,7 +331,7 @@ public final class DiskFileSetTree implements LocalTree {
     // Scan the directory again if this installation discards local edits. The last scan may lack
     // edits that inotify missed, and those would be lost without a conflict copy.
     FileSetScanResult last =
-        version <= liveVersion()
+        version <= installedVersion()
                 || !cause.mergesNonConflictingLocalEdits()
                 || markers.isVersionInstallInProgress()
             ? null
@@ -359,7 +364,8 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public void markPublished(long version, Manifest publishedManifest) throws IOException {
+  public void markPublishedVersionAsInstalled(long version, Manifest publishedManifest)
+      throws IOException {
     FileSetScanResult last = lastScanIfNoFileChangedSince();
     lastScan = null;
     installer.markPublishedVersionAsInstalled(version, publishedManifest, last);
@@ -368,7 +374,7 @@ public final class DiskFileSetTree implements LocalTree {
   @Override
   public void runReloadCommand() throws IOException, FileSetRefusedException {
     if (commandRunner.hasCheckCommand() || !set.reload().isEmpty()) {
-      runCheckCommandOnLocalEdits();
+      runCheckCommandOnVersionWithLocalEdits();
     }
     commandRunner.runReloadCommand();
   }
@@ -378,14 +384,16 @@ public final class DiskFileSetTree implements LocalTree {
    * version plus the local edits. Throws if a file is only partly written, even if no check command
    * is configured.
    */
-  private void runCheckCommandOnLocalEdits() throws IOException, FileSetRefusedException {
+  private void runCheckCommandOnVersionWithLocalEdits()
+      throws IOException, FileSetRefusedException {
     try {
       FileSetScanResult passed = null;
       for (int checks = 0; ; checks++) {
         FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
         now.ignoreStickyBitOnDirectories();
         PublishableTree snapshot =
-            treeBuilder.buildWithoutWaitingForEditsToStop(now, markers.installedVersionMarker());
+            treeBuilder.buildTreeWithoutWaitingForEditsToSettle(
+                now, markers.installedVersionMarker());
         if (!commandRunner.hasCheckCommand()
             || !differsFromInstalledVersion(Manifest.of(now.entries.values()))
             || (passed != null && !treeBuilder.hasEditsBetweenScans(passed, now))) {
@@ -399,7 +407,7 @@ public final class DiskFileSetTree implements LocalTree {
           return;
         }
         runCheckCommand(
-            treeBuilder.storeAllFilesIncludingUnpublishable(
+            treeBuilder.copyEvenUnpublishableFilesToBlobStore(
                 snapshot, now, markers.installedVersionMarker()));
         passed = now;
       }
@@ -410,7 +418,7 @@ public final class DiskFileSetTree implements LocalTree {
       }
       if (commandRunner.hasCheckCommand()
           || e.reason() == FileSetRefusedException.RefusalReason.BUSY) {
-        throw new EditsRefusedException(e);
+        throw new LocalEditsBlockReloadException(e);
       }
       log.debug(
           "File set {}: the local edits cannot be published, but the service is reloaded anyway.",
@@ -423,12 +431,12 @@ public final class DiskFileSetTree implements LocalTree {
     return !ManifestCodec.digestIgnoringTimes(directoryManifest)
         .equals(
             ManifestCodec.digestIgnoringTimes(
-                excludes.keepPathsMatchingIncludePatterns(
+                excludes.filterManifestByIncludePatterns(
                     markers.installedVersionMarker().manifest())));
   }
 
   @Override
-  public long liveVersion() {
+  public long installedVersion() {
     try {
       return markers.isVersionInstallInProgress() ? 0 : markers.installedVersionMarker().version();
     } catch (IOException e) {
@@ -451,7 +459,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public boolean deleteConflictCopiesMatchingVersion(long version, Manifest proven)
+  public boolean deleteConflictCopiesContainedInVersion(long version, Manifest proven)
       throws IOException {
     // Delete nothing while the installation of a version is unfinished, because a conflict copy may
     // then still be a hard link to the live file.

@@ -45,7 +45,7 @@ final class FileNameEncoding {
    * Returns the cause to report for a file name that cannot be decoded: {@code causeInUtf8Locale}
    * if the JVM runs in a UTF-8 locale, and {@link Cause#LOCALE} otherwise.
    */
-  static Cause causeOfUndecodableName(Cause causeInUtf8Locale) {
+  static Cause causeToReportForUndecodableName(Cause causeInUtf8Locale) {
     return CHARSET.equals(StandardCharsets.UTF_8) ? causeInUtf8Locale : Cause.LOCALE;
   }
 

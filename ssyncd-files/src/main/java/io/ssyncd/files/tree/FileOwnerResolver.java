@@ -43,7 +43,7 @@ final class FileOwnerResolver {
    * @param probeDirectory a directory in which to create the test file
    * @throws FileSetRefusedException if an owner or group is unknown or has another name
    */
-  void checkOwnerAndGroupNamesOnThisHost(Manifest manifest, Path probeDirectory)
+  void requireOwnersAndGroupsResolveToSameNames(Manifest manifest, Path probeDirectory)
       throws IOException, FileSetRefusedException {
     requireOwnersExist(manifest);
     Path probe = probeDirectory.resolve("owner");

@@ -83,12 +83,12 @@ final class FileSetCommandRunner {
    * Runs a command, or does nothing if none is configured.
    *
    * @param configuredCommand the command as it appears in the configuration
-   * @param commandToExecute the command line to execute, which may wrap the configured command
+   * @param wrappedCommandLine the command line to execute, which may wrap the configured command
    */
   private void runCommandIfConfigured(
       RefusalReason reasonOnFailure,
       List<String> configuredCommand,
-      List<String> commandToExecute,
+      List<String> wrappedCommandLine,
       Duration timeout)
       throws FileSetRefusedException {
     if (configuredCommand.isEmpty()) {
@@ -100,7 +100,7 @@ final class FileSetCommandRunner {
     }
     try {
       ProgramRun.End end =
-          new ProgramRun(commandToExecute, Map.of("SET", set.name()), timeout).run();
+          new ProgramRun(wrappedCommandLine, Map.of("SET", set.name()), timeout).run();
       if (end.result() != ProgramRun.Result.OK) {
         String output = String.join("; ", end.output());
         String subject =

@@ -86,7 +86,7 @@ final class FileSetExcludeRules {
   }
 
   /** Returns whether a path is ignored only because it has the name of vim's write-test file. */
-  boolean isExcludedOnlyAsVimTempFile(String path) {
+  boolean isExcludedOnlyBecauseOfVimTestFileName(String path) {
     return (path.equals(VIM_PROBE_NAME) || path.endsWith("/" + VIM_PROBE_NAME))
         && !isExcludedByConfig(path, VIM_PROBE_NAME);
   }
@@ -111,7 +111,7 @@ final class FileSetExcludeRules {
    * allows. That setting is an allowlist of top-level names. The manifest may contain other paths
    * if its publisher did not use the setting.
    */
-  Manifest keepPathsMatchingIncludePatterns(Manifest version) {
+  Manifest filterManifestByIncludePatterns(Manifest version) {
     return only.isEmpty()
         ? version
         : new Manifest(

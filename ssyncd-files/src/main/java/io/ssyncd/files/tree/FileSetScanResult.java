@@ -1,6 +1,6 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.TreeEntry;
@@ -81,14 +81,14 @@ final class FileSetScanResult {
     }
     bytes += entry.size();
     try {
-      FileSetContentRules.checkTotals(entry.path(), files, directories, bytes);
+      FileSetContentValidator.checkTotalsAreWithinLimits(entry.path(), files, directories, bytes);
     } catch (FileSetRefusedException e) {
-      markUnpublishableAndBlockInstall(e);
+      recordErrorThatBlocksPublishAndInstall(e);
     }
   }
 
   void addPathWithUnsupportedName(String escapedPath, Cause cause) {
-    if (misnamed.size() < FileSetContentRules.MAX_FILES) {
+    if (misnamed.size() < FileSetContentValidator.MAX_FILES) {
       misnamed.put(escapedPath, cause);
     }
   }
@@ -116,7 +116,7 @@ final class FileSetScanResult {
    * Records that publishing is blocked by a directory's sticky bit, which is not replicated. Only
    * the first reason is kept.
    */
-  void markUnpublishableDueToStickyBit(FileSetRefusedException error) {
+  void markUnpublishableDueToStickyDirectory(FileSetRefusedException error) {
     if (stickyBitError == null) {
       stickyBitError = error;
     }
@@ -137,7 +137,7 @@ final class FileSetScanResult {
    * Records an error that prevents both publishing the scanned directory and installing a file set
    * version in it.
    */
-  void markUnpublishableAndBlockInstall(FileSetRefusedException error) {
+  void recordErrorThatBlocksPublishAndInstall(FileSetRefusedException error) {
     markUnpublishable(error);
     if (replaceError == null) {
       replaceError = error;
@@ -158,7 +158,7 @@ final class FileSetScanResult {
    *
    * @throws FileSetRefusedException if the scan found an obstacle, such as a mount point
    */
-  void checkVersionCanBeInstalled() throws FileSetRefusedException {
+  void throwIfInstallIsBlocked() throws FileSetRefusedException {
     if (replaceError != null) {
       throw replaceError;
     }
@@ -169,7 +169,7 @@ final class FileSetScanResult {
    * be left out individually, such as files that are still being written, do not cause an
    * exception.
    */
-  void checkPublishable() throws FileSetRefusedException {
+  void throwIfPublishingIsBlocked() throws FileSetRefusedException {
     if (publishError != null) {
       throw publishError;
     }
@@ -185,7 +185,7 @@ final class FileSetScanResult {
    * @throws FileSetRefusedException if the directory, or any path in it, cannot be published
    */
   Manifest manifest() throws FileSetRefusedException {
-    checkPublishable();
+    throwIfPublishingIsBlocked();
     if (!withheld.isEmpty() || !misnamed.isEmpty()) {
       throw UnpublishablePath.toException(
           "",
@@ -195,7 +195,7 @@ final class FileSetScanResult {
     }
     if (manifest == null) {
       Manifest all = Manifest.of(entries.values());
-      FileSetContentRules.validateEntries(all.entries());
+      FileSetContentValidator.validateEntries(all.entries());
       manifest = all;
     }
     return manifest;

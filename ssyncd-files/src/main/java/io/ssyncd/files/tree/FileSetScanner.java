@@ -1,6 +1,6 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.Hash;
@@ -50,7 +50,7 @@ final class FileSetScanner {
   private final Path root;
   private final String livePath;
   private final FileSetExcludeRules excludes;
-  private final BulkFileWorkThrottle throttle;
+  private final FileProcessingThrottle throttle;
   private final Map<String, CachedEntry> cache = new HashMap<>();
   private final Map<Integer, String> users = new HashMap<>();
   private final Map<Integer, String> groups = new HashMap<>();
@@ -63,7 +63,7 @@ final class FileSetScanner {
    * @param livePath the file set's live path, against which symbolic link targets are checked
    */
   FileSetScanner(
-      Path root, Path livePath, FileSetExcludeRules excludes, BulkFileWorkThrottle throttle) {
+      Path root, Path livePath, FileSetExcludeRules excludes, FileProcessingThrottle throttle) {
     this.root = root;
     this.livePath = livePath.toString();
     this.excludes = excludes;
@@ -107,8 +107,8 @@ final class FileSetScanner {
    * Returns a manifest without the paths that the file set's {@code only} setting (an allowlist of
    * top-level names) leaves out of replication.
    */
-  Manifest keepPathsMatchingIncludePatterns(Manifest version) {
-    return excludes.keepPathsMatchingIncludePatterns(version);
+  Manifest filterManifestByIncludePatterns(Manifest version) {
+    return excludes.filterManifestByIncludePatterns(version);
   }
 
   private void scanEntries(
@@ -124,12 +124,13 @@ final class FileSetScanner {
       }
       boolean named = FileNameEncoding.isDecodable(file.getFileName());
       if (scanResult.exceedsFileSetLimits()
-          || file.endsWith(FileSetContentRules.METADATA_DIRECTORY)) {
+          || file.endsWith(FileSetContentValidator.METADATA_DIRECTORY)) {
         continue;
       }
       if (excludes.isExcluded(path)) {
         boolean unused = named && scanResult.ignored.add(path);
-        if (excludes.isExcludedOnlyAsVimTempFile(path) && existsAndIsNotEmptyFile(file)) {
+        if (excludes.isExcludedOnlyBecauseOfVimTestFileName(path)
+            && isNeitherMissingNorEmptyRegularFile(file)) {
           // vim tests write access by creating an empty file named 4913, so that name is excluded.
           // This file has content and therefore belongs to a user. Report it as unpublishable: it
           // cannot be replicated, because members that run ssyncd 1.0.0 ignore that name.
@@ -138,7 +139,7 @@ final class FileSetScanner {
       } else if (!named) {
         scanResult.addPathWithUnsupportedName(
             parentPrefix + FileNameEncoding.escapedName(file),
-            FileNameEncoding.causeOfUndecodableName(Cause.NAME));
+            FileNameEncoding.causeToReportForUndecodableName(Cause.NAME));
       } else if (FileNameEncoding.hasControlCharacter(path)) {
         scanResult.addPathWithUnsupportedName(
             parentPrefix + FileNameEncoding.escapedName(file), Cause.NAME);
@@ -149,7 +150,7 @@ final class FileSetScanner {
   }
 
   /** Returns false for an empty regular file, and for one that no longer exists. */
-  private static boolean existsAndIsNotEmptyFile(Path file) throws IOException {
+  private static boolean isNeitherMissingNorEmptyRegularFile(Path file) throws IOException {
     try {
       FileStat stat = FileStat.of(file);
       return stat.fileType() != FileStat.FILE || stat.size() > 0;
@@ -193,7 +194,7 @@ final class FileSetScanner {
       FileSetScanResult scanResult)
       throws IOException {
     try {
-      FileSetContentRules.checkPath(path);
+      FileSetContentValidator.checkPath(path);
       scanEntry(parentDirectory, file, path, scanResult);
     } catch (FileSetRefusedException e) {
       scanResult.unsupported.add(path);
@@ -231,8 +232,9 @@ final class FileSetScanner {
     if (!isText || FileNameEncoding.hasControlCharacter(target)) {
       found.unsupported.add(path);
       found.withheld.put(
-          path, isText ? Cause.TARGET : FileNameEncoding.causeOfUndecodableName(Cause.TARGET));
-    } else if (FileSetContentRules.linkEscapesRoot(livePath, path, target)) {
+          path,
+          isText ? Cause.TARGET : FileNameEncoding.causeToReportForUndecodableName(Cause.TARGET));
+    } else if (FileSetContentValidator.linkEscapesRoot(livePath, path, target)) {
       throw unsafePathError(
           path,
           "links to " + target + ", which is outside the file set. Remove or exclude the link");
@@ -249,7 +251,7 @@ final class FileSetScanner {
       FileSetScanResult scanResult)
       throws IOException {
     if (scanResult.mountPoints.contains(path)) {
-      scanResult.markUnpublishableAndBlockInstall(
+      scanResult.recordErrorThatBlocksPublishAndInstall(
           unsafePathError(
               path,
               "is a mount point, which cannot be replicated. Add it to exclude in the file set's"
@@ -257,7 +259,7 @@ final class FileSetScanner {
       return;
     }
     if (stat.isStickyAndWritableByNonOwners()) {
-      scanResult.markUnpublishableDueToStickyBit(
+      scanResult.markUnpublishableDueToStickyDirectory(
           unsafePathError(
               path,
               "has the sticky bit, which is not replicated. Add the directory to exclude in the"
@@ -288,7 +290,7 @@ final class FileSetScanner {
       FileStat stat,
       FileSetScanResult scanResult)
       throws IOException, FileSetRefusedException {
-    if (stat.size() > FileSetContentRules.MAX_FILE_BYTES && NativeFiles.isBeingWritten(file)) {
+    if (stat.size() > FileSetContentValidator.MAX_FILE_BYTES && NativeFiles.isBeingWritten(file)) {
       // The file exceeds the size limit, which normally blocks publishing. Because it is still
       // being written (a log file, for example), leave out just this file and let the others be
       // published.
@@ -296,14 +298,14 @@ final class FileSetScanner {
       scanResult.withheld.put(path, Cause.OPEN);
       return;
     }
-    FileSetContentRules.checkSize(path, stat.size());
+    FileSetContentValidator.checkSize(path, stat.size());
     long nowMs = System.currentTimeMillis();
     MessageDigest digest = Hash.newDigest();
     ByteBuffer buffer = FileContentIo.threadLocalBuffer();
     try (SeekableByteChannel from =
         parentDirectory.newByteChannel(
             file.getFileName(), Set.of(StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS))) {
-      while (from.position() <= FileSetContentRules.MAX_FILE_BYTES
+      while (from.position() <= FileSetContentValidator.MAX_FILE_BYTES
           && from.read(buffer.clear()) > 0) {
         digest.update(buffer.flip());
         throttle.yieldCpuIfSessionsAreReplicating();
@@ -315,7 +317,7 @@ final class FileSetScanner {
       scanResult.withheld.put(path, Cause.ACL);
     } else if (NativeFiles.isBeingWritten(file) || !FileStat.of(file).equals(stat)) {
       scanResult.withheld.put(path, Cause.OPEN);
-    } else if (stat.isCtimeOlderThanTimestampGranularity(nowMs)) {
+    } else if (stat.wouldAnotherEditChangeCtime(nowMs)) {
       cache.put(path, new CachedEntry(stat, entry));
     }
     scanResult.add(entry, stat);

@@ -22,8 +22,8 @@ final class FileSetVersionMarkerStore {
   private final Path root;
   private final Path liveFile;
   private final Path journalFile;
-  private final DiskWriteObserver writeObserver;
-  private FileSetVersionMarker live = FileSetVersionMarker.NONE;
+  private final BeforeDiskWriteHook writeObserver;
+  private InstalledVersionMarker live = InstalledVersionMarker.NONE;
   private @Nullable FileStat liveStat;
   private @Nullable Object lastMountId;
 
@@ -35,7 +35,7 @@ final class FileSetVersionMarkerStore {
 
   private String cachedMountId = "";
 
-  FileSetVersionMarkerStore(Path root, Path metadataDirectory, DiskWriteObserver writeObserver) {
+  FileSetVersionMarkerStore(Path root, Path metadataDirectory, BeforeDiskWriteHook writeObserver) {
     this.root = root;
     this.liveFile = metadataDirectory.resolve("live");
     this.journalFile = metadataDirectory.resolve("journal");
@@ -47,15 +47,15 @@ final class FileSetVersionMarkerStore {
    * different disk has been mounted there. If the directory is missing, returns the last known
    * value.
    */
-  FileSetVersionMarker installedVersionMarker() throws IOException {
+  InstalledVersionMarker installedVersionMarker() throws IOException {
     Object now = currentMountId();
     boolean same = now == null || now.equals(lastMountId);
     if (!same || live.version() == 0 && hasMarkerFileStatChanged()) {
       liveStat = statInstalledVersionFile();
       live =
           liveStat == null
-              ? FileSetVersionMarker.NONE
-              : FileSetVersionMarker.read(liveFile).orElse(FileSetVersionMarker.NONE);
+              ? InstalledVersionMarker.NONE
+              : InstalledVersionMarker.read(liveFile).orElse(InstalledVersionMarker.NONE);
       lastMountId = now;
     }
     return live;
@@ -110,7 +110,7 @@ final class FileSetVersionMarkerStore {
     writeInstalledVersionFile(live);
   }
 
-  private void writeInstalledVersionFile(FileSetVersionMarker next) throws IOException {
+  private void writeInstalledVersionFile(InstalledVersionMarker next) throws IOException {
     next.write(liveFile, writeObserver);
     live = next;
     liveStat = statInstalledVersionFile();
@@ -129,27 +129,27 @@ final class FileSetVersionMarkerStore {
    * Returns the version whose installation was started but not finished, if any. It may be the same
    * version as the one already installed.
    */
-  Optional<FileSetVersionMarker> readUnfinishedInstallTarget() throws IOException {
+  Optional<InstalledVersionMarker> readVersionOfUnfinishedInstall() throws IOException {
     if (!Files.exists(journalFile)) {
       return Optional.empty();
     }
-    Optional<FileSetVersionMarker> journal = FileSetVersionMarker.read(journalFile);
+    Optional<InstalledVersionMarker> journal = InstalledVersionMarker.read(journalFile);
     if (journal.isEmpty()) {
       // The journal file, which names the version that was being installed, is damaged. The
       // directory's state is therefore unknown. Treat the directory as having no installed version,
       // which prevents publishing.
       Files.deleteIfExists(liveFile);
-      live = FileSetVersionMarker.NONE;
+      live = InstalledVersionMarker.NONE;
       Files.delete(journalFile);
     }
     return journal;
   }
 
-  void recordVersionInstallStarted(FileSetVersionMarker next) throws IOException {
+  void recordVersionInstallStarted(InstalledVersionMarker next) throws IOException {
     next.write(journalFile, writeObserver);
   }
 
-  void recordVersionInstallFinished(FileSetVersionMarker next) throws IOException {
+  void recordVersionInstallFinished(InstalledVersionMarker next) throws IOException {
     writeInstalledVersionFile(next);
     writeObserver.beforeWrite("end the journal");
     Files.deleteIfExists(journalFile);

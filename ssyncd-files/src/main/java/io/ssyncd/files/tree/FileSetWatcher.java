@@ -5,7 +5,7 @@ import static java.nio.file.StandardWatchEventKinds.ENTRY_DELETE;
 import static java.nio.file.StandardWatchEventKinds.ENTRY_MODIFY;
 import static java.nio.file.StandardWatchEventKinds.OVERFLOW;
 
-import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.Threads;
 import java.io.Closeable;
@@ -131,7 +131,7 @@ final class FileSetWatcher implements Closeable {
    * changed within the {@code settle} time. These conditions no longer apply once the maximum
    * publishing delay has expired.
    */
-  boolean isReadyToPublish() {
+  boolean haveEditsSettledOrMaxDelayExpired() {
     processEvents();
     return debouncer.wasLastScanForcedByMaxPublishDelay()
         || (!awaitsOpenFile && hasQuietPeriodElapsed());
@@ -146,7 +146,7 @@ final class FileSetWatcher implements Closeable {
    * no file has changed since that scan, or if files kept changing for so long that publishing no
    * longer waits for them.
    */
-  boolean isLastScanStillPublishable() {
+  boolean canStillPublishLastScanResult() {
     processEvents();
     return debouncer.wasLastScanForcedByMaxPublishDelay() || (!changed && fullyWatched);
   }
@@ -196,14 +196,14 @@ final class FileSetWatcher implements Closeable {
   }
 
   /** Starts a background thread that runs the callback whenever inotify events are pending. */
-  void startNotifyingOfFileChanges(Runnable listener) {
+  void startFileChangeListenerThread(Runnable listener) {
     WatchService from = service;
     if (from != null) {
-      Threads.startDaemon("files-watch", () -> notifyListenerUntilClosed(from, listener));
+      Threads.startDaemon("files-watch", () -> runListenerOnEventsUntilWatchCloses(from, listener));
     }
   }
 
-  private void notifyListenerUntilClosed(WatchService watchService, Runnable listener) {
+  private void runListenerOnEventsUntilWatchCloses(WatchService watchService, Runnable listener) {
     try {
       while (true) {
         signalledKeys.add(watchService.take());
@@ -242,7 +242,9 @@ final class FileSetWatcher implements Closeable {
           debouncer.recordLostInotifyEvents();
           any = true;
         } else {
-          any |= recordChange(((Path) key.watchable()).resolve((Path) event.context()));
+          any |=
+              recordChangeAndCheckIfItDelaysPublishing(
+                  ((Path) key.watchable()).resolve((Path) event.context()));
         }
       }
       // reset() returns false if the watched directory was deleted. Count the deletion as a change
@@ -263,9 +265,9 @@ final class FileSetWatcher implements Closeable {
    * Records a change, and returns whether it restarts the quiet period. Changes to excluded or
    * continuously changing files do not.
    */
-  private boolean recordChange(Path file) {
+  private boolean recordChangeAndCheckIfItDelaysPublishing(Path file) {
     String path = root.relativize(file).toString();
-    if (file.endsWith(FileSetContentRules.METADATA_DIRECTORY) || excludes.isExcluded(path)) {
+    if (file.endsWith(FileSetContentValidator.METADATA_DIRECTORY) || excludes.isExcluded(path)) {
       return false;
     }
     boolean delays = debouncer.recordChangeAndCheckIfItDelaysPublishing(path);

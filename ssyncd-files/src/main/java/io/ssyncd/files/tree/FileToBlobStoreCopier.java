@@ -30,7 +30,8 @@ final class FileToBlobStoreCopier {
    * Throws if {@code after} lacks more than half of the files in {@code before}, and also has fewer
    * files in total. The second condition allows mass renames.
    */
-  static void rejectMassDeletion(Manifest before, Manifest after) throws FileSetRefusedException {
+  static void throwIfMostFilesWereDeleted(Manifest before, Manifest after)
+      throws FileSetRefusedException {
     Set<String> oldPaths = nonDirectoryPaths(before);
     Set<String> newPaths = nonDirectoryPaths(after);
     long missingCount = oldPaths.stream().filter(path -> !newPaths.contains(path)).count();
@@ -56,11 +57,11 @@ final class FileToBlobStoreCopier {
    * Stores the contents of a manifest that was just scanned. Returns the paths of the files that
    * have changed since the scan.
    */
-  List<String> storeContentsAndListChangedPaths(Path root, Manifest scannedManifest)
+  List<String> storeBlobsAndListFilesChangedSinceScan(Path root, Manifest scannedManifest)
       throws IOException {
     Set<Hash> missing = new HashSet<>(blobs.findMissing(scannedManifest.contentHashes()));
     List<String> changed = new ArrayList<>();
-    try (SecureDirectoryTree tree = new SecureDirectoryTree(root, DiskWriteObserver.NONE);
+    try (SecureDirectoryTree tree = new SecureDirectoryTree(root, BeforeDiskWriteHook.NONE);
         BlobStore.Batch batch = blobs.newBatch()) {
       for (TreeEntry entry : scannedManifest.entries()) {
         Hash hash = entry.hash();
@@ -89,7 +90,7 @@ final class FileToBlobStoreCopier {
   void copyMissingFilesToBlobStore(Path root, Manifest version, FileSetScanResult liveDirectoryScan)
       throws IOException {
     Set<Hash> missing = new HashSet<>(blobs.findMissing(version.contentHashes()));
-    try (SecureDirectoryTree tree = new SecureDirectoryTree(root, DiskWriteObserver.NONE);
+    try (SecureDirectoryTree tree = new SecureDirectoryTree(root, BeforeDiskWriteHook.NONE);
         BlobStore.Batch batch = blobs.newBatch()) {
       for (TreeEntry entry : liveDirectoryScan.entries.values()) {
         Hash hash = entry.hash();

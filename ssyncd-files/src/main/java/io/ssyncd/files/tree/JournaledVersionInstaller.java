@@ -1,7 +1,7 @@
 package io.ssyncd.files.tree;
 
 import io.ssyncd.files.FileSet;
-import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.LocalEditHistory;
 import io.ssyncd.files.Manifest;
@@ -40,7 +40,7 @@ final class JournaledVersionInstaller {
   private final DiskBlobStore blobs;
   private final FileSetVersionMarkerStore markers;
   private final ConflictCopies conflictCopies;
-  private final DiskWriteObserver writeObserver;
+  private final BeforeDiskWriteHook writeObserver;
   private final Path planFile;
   private final LocalEditHistory history = new LocalEditHistory();
 
@@ -51,7 +51,7 @@ final class JournaledVersionInstaller {
       DiskBlobStore blobs,
       FileSetVersionMarkerStore markers,
       ConflictCopies conflictCopies,
-      DiskWriteObserver writeObserver) {
+      BeforeDiskWriteHook writeObserver) {
     this.set = set;
     this.metadataDirectory = metadataDirectory;
     this.scanner = scanner;
@@ -70,7 +70,7 @@ final class JournaledVersionInstaller {
     if (!Files.isDirectory(metadataDirectory, LinkOption.NOFOLLOW_LINKS)) {
       Path unused = Files.createDirectory(metadataDirectory, OWNER_ONLY_PERMISSIONS);
     }
-    PosixAcls.restrictDirectoryToDaemonUser(set.path(), FileSetContentRules.METADATA_DIRECTORY);
+    PosixAcls.restrictDirectoryToDaemonUser(set.path(), FileSetContentValidator.METADATA_DIRECTORY);
     // Make git ignore this directory. If the file set is a git checkout, "git add" and "git clean"
     // would otherwise commit or delete the conflict copies.
     Path ignore = metadataDirectory.resolve(".gitignore");
@@ -83,7 +83,7 @@ final class JournaledVersionInstaller {
    * Adds the local edits that a scan found to the {@link LocalEditHistory}, unless a version is
    * being installed.
    */
-  void recordLocalEdits(FileSetScanResult scanResult) throws IOException {
+  void addLocalEditsToHistory(FileSetScanResult scanResult) throws IOException {
     if (!markers.isVersionInstallInProgress()) {
       history.recordLocalEditsAndDeletions(
           markers.installedVersionMarker().manifest().byPath(), scanResult.entries);
@@ -103,13 +103,13 @@ final class JournaledVersionInstaller {
       Manifest newManifest,
       @Nullable FileSetScanResult recentScan)
       throws IOException {
-    FileSetVersionMarker installed = markers.installedVersionMarker();
-    FileSetVersionMarker unfinished = markers.readUnfinishedInstallTarget().orElse(null);
-    FileSetVersionMarker target =
-        new FileSetVersionMarker(
+    InstalledVersionMarker installed = markers.installedVersionMarker();
+    InstalledVersionMarker unfinished = markers.readVersionOfUnfinishedInstall().orElse(null);
+    InstalledVersionMarker target =
+        new InstalledVersionMarker(
             requestedPlan.version(), installed.leftoverDirectories(), newManifest);
     FileSetScanResult live = recentScan == null ? scanLiveDirectory(target) : recentScan;
-    recordLocalEdits(live);
+    addLocalEditsToHistory(live);
     Cause cause = requestedPlan.cause();
     if (cause.mergesNonConflictingLocalEdits()) {
       if (installed.version() == 0) {
@@ -129,7 +129,7 @@ final class JournaledVersionInstaller {
     writeObserver.beforeWrite("write plan");
     plan.write(planFile);
     markers.recordVersionInstallStarted(target);
-    return executeVersionInstall(
+    return applyVersionToLiveDirectory(
         target, plan, unfinished == null ? Manifest.EMPTY : unfinished.manifest(), live);
   }
 
@@ -138,10 +138,10 @@ final class JournaledVersionInstaller {
    * treated as an accident, so the files are restored instead of staying deleted.
    */
   private boolean isLiveDirectoryMissingMostFiles(
-      FileSetVersionMarker installed, FileSetScanResult live) {
+      InstalledVersionMarker installed, FileSetScanResult live) {
     try {
-      FileToBlobStoreCopier.rejectMassDeletion(
-          scanner.keepPathsMatchingIncludePatterns(installed.manifest()),
+      FileToBlobStoreCopier.throwIfMostFilesWereDeleted(
+          scanner.filterManifestByIncludePatterns(installed.manifest()),
           Manifest.of(live.entries.values()));
       return false;
     } catch (FileSetRefusedException e) {
@@ -149,7 +149,7 @@ final class JournaledVersionInstaller {
     }
   }
 
-  private FileSetScanResult scanLiveDirectory(FileSetVersionMarker versionMarker)
+  private FileSetScanResult scanLiveDirectory(InstalledVersionMarker versionMarker)
       throws IOException {
     try {
       return scanner.scan(ScanDepth.CHANGED_FILES, versionMarker.leftoverDirectories());
@@ -171,7 +171,7 @@ final class JournaledVersionInstaller {
       markers.rewriteInstalledVersionFile();
       conflictCopies.syncCopiesAndIndexToDisk();
     }
-    FileSetVersionMarker target = markers.readUnfinishedInstallTarget().orElse(null);
+    InstalledVersionMarker target = markers.readVersionOfUnfinishedInstall().orElse(null);
     if (target != null) {
       log.info(
           "File set {}: completing the interrupted installation of version {}.",
@@ -179,30 +179,31 @@ final class JournaledVersionInstaller {
           target.version());
       LocalEditBackupPlan plan = LocalEditBackupPlan.read(planFile, target.version());
       boolean unused =
-          executeVersionInstall(target, plan, Manifest.EMPTY, scanLiveDirectory(target));
+          applyVersionToLiveDirectory(target, plan, Manifest.EMPTY, scanLiveDirectory(target));
     }
   }
 
-  private boolean executeVersionInstall(
-      FileSetVersionMarker next,
+  private boolean applyVersionToLiveDirectory(
+      InstalledVersionMarker next,
       LocalEditBackupPlan plan,
       Manifest interruptedInstallTarget,
       FileSetScanResult liveDirectoryScan)
       throws IOException {
-    FileSetVersionMarker installed = markers.installedVersionMarker();
-    Manifest selected = scanner.keepPathsMatchingIncludePatterns(next.manifest());
+    InstalledVersionMarker installed = markers.installedVersionMarker();
+    Manifest selected = scanner.filterManifestByIncludePatterns(next.manifest());
     Map<String, TreeEntry> incoming = selected.byPath();
     Manifest merged =
         plan.cause().mergesNonConflictingLocalEdits()
             ? ThreeWayMerge.mergeTrees(
                 installed.manifest().byPath(), liveDirectoryScan.entries, incoming, history)
             : selected;
-    LiveDirectoryUpdate.ComparedManifests trees =
-        new LiveDirectoryUpdate.ComparedManifests(
+    LiveDirectoryUpdate.UpdateInputManifests trees =
+        new LiveDirectoryUpdate.UpdateInputManifests(
             installed, interruptedInstallTarget, selected, merged);
-    StagedTree staged = new StagedTree(metadataDirectory, next.version(), blobs, writeObserver);
-    ReplacedFileLateWriteGuard outgoing =
-        new ReplacedFileLateWriteGuard(
+    VersionStagingDirectory staged =
+        new VersionStagingDirectory(metadataDirectory, next.version(), blobs, writeObserver);
+    ConcurrentWritePreserver outgoing =
+        new ConcurrentWritePreserver(
             set.path(), conflictCopies, writeObserver, installed.version(), next.version());
     recordDeletionsAndMetadataEditsBeforeUndo(plan, trees, liveDirectoryScan);
     LiveDirectoryUpdate update;
@@ -224,11 +225,11 @@ final class JournaledVersionInstaller {
     }
     NativeFiles.syncFileSystem(metadataDirectory);
     markers.recordVersionInstallFinished(
-        new FileSetVersionMarker(
+        new InstalledVersionMarker(
             next.version(), update.undeletedDirectoriesWithExcludedFiles(), next.manifest()));
     history.recordLocalEditsAndDeletions(incoming, merged.byPath());
     Files.deleteIfExists(planFile);
-    staged.delete();
+    staged.deleteStagingDirectories();
     conflictCopies.deleteOldDismissedCopies(set.keep());
     return update.hasSavedConflictCopies();
   }
@@ -238,7 +239,9 @@ final class JournaledVersionInstaller {
    * switch changes any file.
    */
   private void recordDeletionsAndMetadataEditsBeforeUndo(
-      LocalEditBackupPlan plan, LiveDirectoryUpdate.ComparedManifests trees, FileSetScanResult live)
+      LocalEditBackupPlan plan,
+      LiveDirectoryUpdate.UpdateInputManifests trees,
+      FileSetScanResult live)
       throws IOException {
     long installedVersion = trees.base().version();
     // Choose the version against which local edits are detected, which is normally the installed
@@ -249,7 +252,7 @@ final class JournaledVersionInstaller {
     Map<String, TreeEntry> merged = trees.merged().byPath();
     Map<String, TreeEntry> unfinished = trees.interruptedInstallTarget().byPath();
     Map<String, String> local =
-        RevertedLocalChanges.findRevertedChanges(base, live.entries, merged);
+        RevertedLocalChanges.findUndoneDeletionsAndPermissionChanges(base, live.entries, merged);
     local.keySet().removeIf(path -> PublishableTree.isAtOrBelow(live.unsupported, path));
     if (!unfinished.isEmpty()) {
       local
@@ -267,17 +270,18 @@ final class JournaledVersionInstaller {
       local.values().removeIf(RevertedLocalChanges.DELETED::equals);
     }
     Cause cause = plan.cause().mergesNonConflictingLocalEdits() ? Cause.CONFLICT : plan.cause();
-    conflictCopies.recordUndoneDeletionsAndMetadataChanges(
+    conflictCopies.recordRevertedDeletionsAndMetadataEdits(
         local, cause, installedVersion, plan.version());
     if (plan.version() > installedVersion) {
       Map<String, String> remote =
-          RevertedLocalChanges.findRevertedChanges(base, trees.incoming().byPath(), merged);
+          RevertedLocalChanges.findUndoneDeletionsAndPermissionChanges(
+              base, trees.incoming().byPath(), merged);
       // "remote" holds the incoming deletions, owner changes and mode changes that lost against
       // local edits. Report them as conflicts, except for files that a user also deleted locally
       // and then created again. Such a file is newer than the deletion, so it does not conflict
       // with it.
       remote.keySet().removeIf(history::wasDeleted);
-      conflictCopies.recordUndoneDeletionsAndMetadataChanges(
+      conflictCopies.recordRevertedDeletionsAndMetadataEdits(
           remote, Cause.EDITED_HERE, installedVersion, plan.version());
     }
     conflictCopies.syncCopiesAndIndexToDisk();
@@ -291,21 +295,22 @@ final class JournaledVersionInstaller {
   void saveRolledBackChangesAsConflictCopies(
       long version, Manifest rolledBackManifest, Manifest manifestBeforeChanges)
       throws IOException {
-    FileSetVersionMarker installed = markers.installedVersionMarker();
+    InstalledVersionMarker installed = markers.installedVersionMarker();
     Map<String, TreeEntry> live = scanLiveDirectory(installed).entries;
     Map<String, TreeEntry> base =
-        scanner.keepPathsMatchingIncludePatterns(manifestBeforeChanges).byPath();
+        scanner.filterManifestByIncludePatterns(manifestBeforeChanges).byPath();
     Map<String, TreeEntry> edited =
-        scanner.keepPathsMatchingIncludePatterns(rolledBackManifest).byPath();
+        scanner.filterManifestByIncludePatterns(rolledBackManifest).byPath();
     ensureMetadataDirectory();
-    conflictCopies.recordUndoneDeletionsAndMetadataChanges(
-        RevertedLocalChanges.findRevertedChanges(base, edited, live),
+    conflictCopies.recordRevertedDeletionsAndMetadataEdits(
+        RevertedLocalChanges.findUndoneDeletionsAndPermissionChanges(base, edited, live),
         Cause.ROLLED_BACK,
         version,
         installed.version());
     Set<String> preserved = conflictCopies.pathsSavedAsConflictCopies(edited);
-    StagedTree staged = new StagedTree(metadataDirectory, version, blobs, writeObserver);
-    Path tempEntry = metadataDirectory.resolve(StagedTree.SINGLE_ENTRY_NAME);
+    VersionStagingDirectory staged =
+        new VersionStagingDirectory(metadataDirectory, version, blobs, writeObserver);
+    Path tempEntry = metadataDirectory.resolve(VersionStagingDirectory.SINGLE_ENTRY_NAME);
     try {
       for (TreeEntry entry : edited.values()) {
         String path = entry.path();
@@ -323,8 +328,8 @@ final class JournaledVersionInstaller {
                 version);
             continue;
           }
-          staged.createEntryAtTemporaryPath(entry);
-          conflictCopies.saveByHardLink(
+          staged.stageSingleEntryAtTemporaryPath(entry);
+          conflictCopies.hardLinkAsConflictCopy(
               tempEntry, path, Cause.ROLLED_BACK, version, installed.version());
           Files.delete(tempEntry);
         }
@@ -342,8 +347,8 @@ final class JournaledVersionInstaller {
   void markPublishedVersionAsInstalled(
       long version, Manifest publishedManifest, @Nullable FileSetScanResult recentScan)
       throws IOException {
-    FileSetVersionMarker next =
-        new FileSetVersionMarker(
+    InstalledVersionMarker next =
+        new InstalledVersionMarker(
             version, markers.installedVersionMarker().leftoverDirectories(), publishedManifest);
     try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), writeObserver)) {
       FileSetScanResult live = recentScan == null ? scanLiveDirectory(next) : recentScan;
@@ -356,6 +361,7 @@ final class JournaledVersionInstaller {
     }
     ensureMetadataDirectory();
     markers.recordVersionInstallFinished(next);
-    new StagedTree(metadataDirectory, version, blobs, writeObserver).delete();
+    new VersionStagingDirectory(metadataDirectory, version, blobs, writeObserver)
+        .deleteStagingDirectories();
   }
 }

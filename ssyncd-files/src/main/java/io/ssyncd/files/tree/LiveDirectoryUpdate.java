@@ -1,6 +1,6 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.OverwrittenLocalEdit.Cause;
 import io.ssyncd.files.RevertedLocalChanges;
@@ -36,9 +36,9 @@ final class LiveDirectoryUpdate {
   private final LocalEditBackupPlan plan;
   private final long baseVersion;
   private final long version;
-  private final StagedTree staged;
+  private final VersionStagingDirectory staged;
   private final ConflictCopies conflictCopies;
-  private final ReplacedFileLateWriteGuard replacedFileGuard;
+  private final ConcurrentWritePreserver replacedFileGuard;
   private final SecureDirectoryTree tree;
   private final SecureDirectoryTree metadataTree;
   private final Set<String> abandoned = new TreeSet<>();
@@ -61,8 +61,8 @@ final class LiveDirectoryUpdate {
    * @param incoming the version to install
    * @param merged the incoming version plus the local edits that are kept
    */
-  record ComparedManifests(
-      FileSetVersionMarker base,
+  record UpdateInputManifests(
+      InstalledVersionMarker base,
       Manifest interruptedInstallTarget,
       Manifest incoming,
       Manifest merged) {}
@@ -79,10 +79,10 @@ final class LiveDirectoryUpdate {
       Path root,
       FileSetScanResult live,
       LocalEditBackupPlan plan,
-      ComparedManifests trees,
-      StagedTree staged,
+      UpdateInputManifests trees,
+      VersionStagingDirectory staged,
       ConflictCopies conflictCopies,
-      ReplacedFileLateWriteGuard replacedFileGuard,
+      ConcurrentWritePreserver replacedFileGuard,
       SecureDirectoryTree tree,
       SecureDirectoryTree metadataTree) {
     this.root = root;
@@ -112,9 +112,9 @@ final class LiveDirectoryUpdate {
     existingPaths.addAll(live.unsupported);
     existingPaths.addAll(live.abandoned);
     replacedFileGuard.cleanUpAfterCrash(List.of(base, incoming, unfinished, wanted));
-    saveScannedEditsAsConflictCopies(existingPaths);
+    saveEditsFoundByScanAsConflictCopies(existingPaths);
     for (String path : List.copyOf(existingPaths)) {
-      if (hasFileVersusDirectoryConflict(path)) {
+      if (wouldReplaceFileWithDirectoryOrViceVersa(path)) {
         remove(path, NonEmptyDirectoryAction.PRESERVE);
         existingPaths.remove(path);
       }
@@ -130,7 +130,7 @@ final class LiveDirectoryUpdate {
       }
     }
     for (String path : existingPaths) {
-      if (mustBeRemoved(path)) {
+      if (mustBeRemovedFromLiveDirectory(path)) {
         remove(path, NonEmptyDirectoryAction.ABANDON);
       }
     }
@@ -144,23 +144,24 @@ final class LiveDirectoryUpdate {
    * it. If the update keeps local edits, it also keeps paths that no version can contain, such as
    * symbolic links that point outside the file set.
    */
-  private boolean mustBeRemoved(String path) {
+  private boolean mustBeRemovedFromLiveDirectory(String path) {
     return !wanted.containsKey(path)
         && !(plan.cause().mergesNonConflictingLocalEdits() && live.unsupported.contains(path));
   }
 
   /** Saves the edits that the scan found as conflict copies, with one disk sync for all of them. */
-  private void saveScannedEditsAsConflictCopies(Set<String> existingPaths) throws IOException {
+  private void saveEditsFoundByScanAsConflictCopies(Set<String> existingPaths) throws IOException {
     for (String path : existingPaths) {
       TreeEntry found = live.entries.get(path);
       boolean displaced =
           found == null
-              ? live.unsupported.contains(path) && (wanted.containsKey(path) || mustBeRemoved(path))
+              ? live.unsupported.contains(path)
+                  && (wanted.containsKey(path) || mustBeRemovedFromLiveDirectory(path))
               : !ThreeWayMerge.hasSameContent(found, wanted.get(path))
-                  && !hasContentOfKnownVersion(found);
+                  && !isScannedContentSafeToOverwrite(found);
       FileStat current = displaced ? statOrNull(path) : null;
       if (current != null && current.fileType() != FileStat.DIRECTORY) {
-        conflictCopies.saveByHardLink(
+        conflictCopies.hardLinkAsConflictCopy(
             root.resolve(path), path, chooseConflictCopyCause(found), baseVersion, version);
         savedConflictCopy = true;
       }
@@ -175,7 +176,7 @@ final class LiveDirectoryUpdate {
 
   /** Returns whether the update saved any local edit as a conflict copy. */
   boolean hasSavedConflictCopies() {
-    return savedConflictCopy || replacedFileGuard.hasSavedConflictCopy();
+    return savedConflictCopy || replacedFileGuard.wasAnyReplacedFileSavedAsConflictCopy();
   }
 
   /**
@@ -183,8 +184,8 @@ final class LiveDirectoryUpdate {
    * reverse. If the target version does not contain {@code path}, its nearest ancestor in that
    * version is checked instead.
    */
-  private boolean hasFileVersusDirectoryConflict(String path) throws IOException {
-    for (String at = path; !at.isEmpty(); at = FileSetContentRules.parentPath(at)) {
+  private boolean wouldReplaceFileWithDirectoryOrViceVersa(String path) throws IOException {
+    for (String at = path; !at.isEmpty(); at = FileSetContentValidator.parentPath(at)) {
       TreeEntry next = wanted.get(at);
       if (next != null) {
         FileStat current = live.stats.containsKey(at) ? live.stats.get(at) : statOrNull(at);
@@ -213,7 +214,7 @@ final class LiveDirectoryUpdate {
       saveConflictCopyIfEdited(path, current);
       replacedFileGuard.recordPathAboutToBeReplaced(path);
       tree.moveFileToMetadataDirectory(path, metadataTree);
-      replacedFileGuard.discardReplacedFile(path, current, live.stats.get(path));
+      replacedFileGuard.deleteReplacedFileOrSaveIfModified(path, current, live.stats.get(path));
     } else if (live.unsupported.contains(path)) {
       moveToConflictCopy(path);
     } else {
@@ -231,7 +232,7 @@ final class LiveDirectoryUpdate {
 
   private void moveToConflictCopy(String path) throws IOException {
     tree.closeSubdirectories();
-    conflictCopies.saveByMove(
+    conflictCopies.moveToConflictCopy(
         root.resolve(path), path, chooseConflictCopyCause(null), baseVersion, version);
     savedConflictCopy = true;
   }
@@ -271,8 +272,8 @@ final class LiveDirectoryUpdate {
   private void installNewDirectory(TreeEntry entry) throws IOException {
     List<TreeEntry> all = staged.listSubtree(entry, wanted);
     if (all.isEmpty()) {
-      staged.createEntryAtTemporaryPath(entry);
-      tree.moveDirectoryFrom(metadataTree, StagedTree.SINGLE_ENTRY_NAME, entry.path());
+      staged.stageSingleEntryAtTemporaryPath(entry);
+      tree.moveDirectoryFrom(metadataTree, VersionStagingDirectory.SINGLE_ENTRY_NAME, entry.path());
       return;
     }
     for (TreeEntry each : all) {
@@ -310,8 +311,8 @@ final class LiveDirectoryUpdate {
     // file was not staged because the live file was up to date at that time, or the staged file
     // lacks a local change of owner or mode that the merge has kept.
     if (!staged.isStaged(path) || !entry.equalsIgnoringTime(sent)) {
-      staged.createEntryAtTemporaryPath(entry);
-      source = StagedTree.SINGLE_ENTRY_NAME;
+      staged.stageSingleEntryAtTemporaryPath(entry);
+      source = VersionStagingDirectory.SINGLE_ENTRY_NAME;
       // Read the attributes again, because the live file may have changed while the new one was
       // written.
       current = statOrNull(path);
@@ -324,7 +325,7 @@ final class LiveDirectoryUpdate {
                 // A user deleted the file after the scan. Installing the version restores the file,
                 // so report that the user's deletion was undone.
                 .type()) {
-      conflictCopies.recordUndoneDeletionsAndMetadataChanges(
+      conflictCopies.recordRevertedDeletionsAndMetadataEdits(
           Map.of(path, RevertedLocalChanges.DELETED),
           chooseConflictCopyCause(null),
           baseVersion,
@@ -333,7 +334,7 @@ final class LiveDirectoryUpdate {
     }
     replacedFileGuard.recordPathAboutToBeReplaced(path);
     tree.replaceWithStagedFile(metadataTree, source, path);
-    replacedFileGuard.discardReplacedFile(path, current, seen);
+    replacedFileGuard.deleteReplacedFileOrSaveIfModified(path, current, seen);
   }
 
   /**
@@ -343,12 +344,12 @@ final class LiveDirectoryUpdate {
    */
   private void saveConflictCopyIfEdited(String path, FileStat current) throws IOException {
     TreeEntry found = live.entries.get(path);
-    boolean edited = found == null || !hasContentOfKnownVersion(found);
+    boolean edited = found == null || !isScannedContentSafeToOverwrite(found);
     if (edited
         || !current.equals(live.stats.get(path))
         || (current.fileType() == FileStat.FILE
             && NativeFiles.isBeingWritten(root.resolve(path)))) {
-      conflictCopies.saveByHardLink(
+      conflictCopies.hardLinkAsConflictCopy(
           root.resolve(path),
           path,
           edited ? chooseConflictCopyCause(found) : Cause.BEING_WRITTEN,
@@ -359,7 +360,7 @@ final class LiveDirectoryUpdate {
     }
   }
 
-  private boolean hasContentOfKnownVersion(TreeEntry found) {
+  private boolean isScannedContentSafeToOverwrite(TreeEntry found) {
     String path = found.path();
     return ThreeWayMerge.hasSameContent(found, incoming.get(path))
         || (!plan.backUpUneditedFiles()

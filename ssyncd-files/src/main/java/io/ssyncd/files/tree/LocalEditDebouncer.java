@@ -162,7 +162,7 @@ final class LocalEditDebouncer {
 
   /** Returns the paths that a scan leaves unpublished because they have just changed. */
   Set<String> findPathsStillChanging(FileSetScanResult scanResult, Manifest base) {
-    Set<String> changing = recentlyDeletedPaths(scanResult, base);
+    Set<String> changing = findDeletionsTooRecentToPublish(scanResult, base);
     if (continuouslyChanging || !unstablePaths.isEmpty()) {
       Set<String> published = base.byPath().keySet();
       for (TreeEntry entry : scanResult.entries.values()) {
@@ -187,7 +187,8 @@ final class LocalEditDebouncer {
    * These deletions must not be published yet, because a program may be about to create the files
    * again.
    */
-  Set<String> recentlyDeletedPaths(FileSetScanResult scanResult, Manifest publishedManifest) {
+  Set<String> findDeletionsTooRecentToPublish(
+      FileSetScanResult scanResult, Manifest publishedManifest) {
     Set<String> deleted = new HashSet<>();
     if (continuouslyChanging || !unstablePaths.isEmpty()) {
       for (TreeEntry entry : publishedManifest.entries()) {

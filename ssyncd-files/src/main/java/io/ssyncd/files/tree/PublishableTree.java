@@ -1,6 +1,6 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.TreeEntry;
@@ -23,7 +23,7 @@ import java.util.TreeMap;
  */
 final class PublishableTree {
   private final FileSetScanResult scan;
-  private final FileSetVersionMarker base;
+  private final InstalledVersionMarker base;
   private final Map<String, Cause> causes;
   private final Manifest manifest;
   private final List<UnpublishablePath> withheld = new ArrayList<>();
@@ -36,28 +36,28 @@ final class PublishableTree {
    *     unpublishable
    * @throws FileSetRefusedException if the result is not a valid version
    */
-  PublishableTree(FileSetScanResult scan, FileSetVersionMarker base, Collection<String> changing)
+  PublishableTree(FileSetScanResult scan, InstalledVersionMarker base, Collection<String> changing)
       throws FileSetRefusedException {
     this(scan, base, scan.withheld, changing);
   }
 
   private PublishableTree(
       FileSetScanResult scan,
-      FileSetVersionMarker base,
+      InstalledVersionMarker base,
       Map<String, Cause> known,
       Collection<String> changing)
       throws FileSetRefusedException {
-    scan.checkPublishable();
+    scan.throwIfPublishingIsBlocked();
     this.scan = scan;
     this.base = base;
     this.causes = new TreeMap<>(known);
     changing.forEach(path -> causes.putIfAbsent(path, Cause.CHANGING));
     boolean complete = causes.isEmpty() && scan.misnamed.isEmpty();
     this.manifest =
-        complete ? scan.manifest() : mergeScanWithInstalledEntries(base.manifest().byPath());
+        complete ? scan.manifest() : useInstalledEntriesForWithheldPaths(base.manifest().byPath());
   }
 
-  private Manifest mergeScanWithInstalledEntries(Map<String, TreeEntry> installedEntries)
+  private Manifest useInstalledEntriesForWithheldPaths(Map<String, TreeEntry> installedEntries)
       throws FileSetRefusedException {
     Map<String, TreeEntry> all = new HashMap<>(scan.entries);
     all.keySet().removeIf(this::isWithheldFromPublishing);
@@ -81,7 +81,7 @@ final class PublishableTree {
         });
     scan.misnamed.forEach((path, cause) -> withheld.add(new UnpublishablePath(path, cause)));
     Manifest combined = Manifest.of(all.values());
-    FileSetContentRules.validateEntries(combined.entries());
+    FileSetContentValidator.validateEntries(combined.entries());
     return combined;
   }
 
@@ -97,7 +97,7 @@ final class PublishableTree {
       Map<String, TreeEntry> installedEntries,
       Map<String, TreeEntry> targetEntries) {
     targetEntries.put(entry.path(), entry);
-    TreeEntry parent = installedEntries.get(FileSetContentRules.parentPath(entry.path()));
+    TreeEntry parent = installedEntries.get(FileSetContentValidator.parentPath(entry.path()));
     if (parent != null) {
       TreeEntry now = targetEntries.get(parent.path());
       if (now == null || now.type() != Type.DIRECTORY) {
@@ -108,7 +108,7 @@ final class PublishableTree {
 
   /** Returns whether a path, or a directory above it, is one of {@code paths}. */
   static boolean isAtOrBelow(Set<String> paths, String path) {
-    for (String at = path; !at.isEmpty(); at = FileSetContentRules.parentPath(at)) {
+    for (String at = path; !at.isEmpty(); at = FileSetContentValidator.parentPath(at)) {
       if (paths.contains(at)) {
         return true;
       }

@@ -39,7 +39,7 @@ final class PublishableTreeBuilder {
   /** Supplies the marker of the version that is installed in the live directory. */
   @FunctionalInterface
   interface InstalledVersionSupplier {
-    FileSetVersionMarker get() throws IOException;
+    InstalledVersionMarker get() throws IOException;
   }
 
   PublishableTreeBuilder(Path root, FileSetWatcher watch, FileToBlobStoreCopier collector) {
@@ -50,7 +50,7 @@ final class PublishableTreeBuilder {
   }
 
   /** Scans the live directory for automatic publication, and updates the inotify watches. */
-  PublishableTree scanForAutomaticPublishing(
+  PublishableTree scanAndBuildTreeForAutomaticPublishing(
       ScanResultSupplier directoryScan, InstalledVersionSupplier installedVersionSupplier)
       throws IOException, FileSetRefusedException {
     watch.onScanStart();
@@ -60,11 +60,12 @@ final class PublishableTreeBuilder {
       FileSetScanResult found = directoryScan.scanDirectory();
       watch.watchDirectories(directoriesToWatch(found));
       watch.processEventsDuringScan();
-      FileSetVersionMarker live = installedVersionSupplier.get();
+      InstalledVersionMarker live = installedVersionSupplier.get();
       Set<String> unstablePaths =
           new HashSet<>(debouncer.findPathsStillChanging(found, live.manifest()));
       PublishableTree snapshot = new PublishableTree(found, live, unstablePaths);
-      awaited = findOpenFilesThatDelayPublishing(found, debouncer::canPublishWithoutChangingPath);
+      awaited =
+          findFilesWhoseWritersDelayPublishing(found, debouncer::canPublishWithoutChangingPath);
       List<UnpublishablePath> report = new ArrayList<>(snapshot.pathsLeftUnpublished());
       report.removeAll(new HashSet<>(awaited));
       report.stream()
@@ -103,7 +104,7 @@ final class PublishableTreeBuilder {
    *
    * @param hasWaitedLongEnough tests whether publishing has already waited long enough for a path
    */
-  private static List<UnpublishablePath> findOpenFilesThatDelayPublishing(
+  private static List<UnpublishablePath> findFilesWhoseWritersDelayPublishing(
       FileSetScanResult found, Predicate<String> hasWaitedLongEnough) {
     return found.withheld.entrySet().stream()
         .filter(each -> each.getValue() == Cause.OPEN && !hasWaitedLongEnough.test(each.getKey()))
@@ -119,7 +120,7 @@ final class PublishableTreeBuilder {
     PublishableTree last = scanned;
     return last != null
             && last.baseVersion() == installedVersion
-            && watch.isLastScanStillPublishable()
+            && watch.canStillPublishLastScanResult()
         ? last
         : null;
   }
@@ -131,13 +132,15 @@ final class PublishableTreeBuilder {
    * @throws FileSetRefusedException if a file is open for writing, unless publishing has already
    *     waited the maximum time for that file
    */
-  PublishableTree buildWithoutWaitingForEditsToStop(
-      FileSetScanResult found, FileSetVersionMarker base) throws FileSetRefusedException {
+  PublishableTree buildTreeWithoutWaitingForEditsToSettle(
+      FileSetScanResult found, InstalledVersionMarker base) throws FileSetRefusedException {
     watch.processEvents();
     PublishableTree snapshot =
-        new PublishableTree(found, base, debouncer.recentlyDeletedPaths(found, base.manifest()));
+        new PublishableTree(
+            found, base, debouncer.findDeletionsTooRecentToPublish(found, base.manifest()));
     List<UnpublishablePath> awaited =
-        findOpenFilesThatDelayPublishing(found, debouncer::canReloadOrManualPublishIgnoreChangesTo);
+        findFilesWhoseWritersDelayPublishing(
+            found, debouncer::canReloadOrManualPublishIgnoreChangesTo);
     if (!awaited.isEmpty()) {
       throw UnpublishablePath.toException("", awaited);
     }
@@ -152,7 +155,8 @@ final class PublishableTreeBuilder {
    */
   PublishableTree copyFilesToBlobStore(PublishableTree scannedTree)
       throws IOException, FileSetRefusedException {
-    List<String> changed = collector.storeContentsAndListChangedPaths(root, scannedTree.manifest());
+    List<String> changed =
+        collector.storeBlobsAndListFilesChangedSinceScan(root, scannedTree.manifest());
     for (String path : changed) {
       if (!debouncer.canReloadOrManualPublishIgnoreChangesTo(path)
           && !scannedTree.isWithheldFromPublishing(path)) {
@@ -169,16 +173,16 @@ final class PublishableTreeBuilder {
    *     file has changed since the scan, the manifest contains the installed version's file
    *     instead, or omits the path if that version has no such file
    */
-  Manifest storeAllFilesIncludingUnpublishable(
+  Manifest copyEvenUnpublishableFilesToBlobStore(
       PublishableTree scannedTree,
       FileSetScanResult scanResult,
-      FileSetVersionMarker installedVersion)
+      InstalledVersionMarker installedVersion)
       throws IOException, FileSetRefusedException {
     PublishableTree unused = copyFilesToBlobStore(scannedTree);
     Map<String, TreeEntry> entries = new HashMap<>(scanResult.entries);
     Map<String, TreeEntry> before = installedVersion.manifest().byPath();
     for (String path :
-        collector.storeContentsAndListChangedPaths(root, Manifest.of(entries.values()))) {
+        collector.storeBlobsAndListFilesChangedSinceScan(root, Manifest.of(entries.values()))) {
       TreeEntry published = before.get(path);
       if (published != null && published.type() == Type.FILE) {
         entries.put(path, published);

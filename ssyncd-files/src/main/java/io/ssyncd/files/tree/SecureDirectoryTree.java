@@ -1,6 +1,6 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import java.io.Closeable;
@@ -32,13 +32,13 @@ final class SecureDirectoryTree implements Closeable {
   static final String OUTGOING = "outgoing";
 
   private final Path root;
-  private final DiskWriteObserver writeObserver;
+  private final BeforeDiskWriteHook writeObserver;
   private final FileOwnerResolver owners = new FileOwnerResolver();
   private final Deque<OpenDirectory> levels = new ArrayDeque<>();
 
   private record OpenDirectory(String path, SecureDirectoryStream<Path> stream) {}
 
-  SecureDirectoryTree(Path root, DiskWriteObserver writeObserver) throws IOException {
+  SecureDirectoryTree(Path root, BeforeDiskWriteHook writeObserver) throws IOException {
     this.root = root;
     this.writeObserver = writeObserver;
     levels.push(new OpenDirectory("", open(root)));
@@ -62,7 +62,7 @@ final class SecureDirectoryTree implements Closeable {
 
   /** Opens the parent directory of a path. The result is valid until the next call. */
   private SecureDirectoryStream<Path> openParent(String path) throws IOException {
-    String directory = FileSetContentRules.parentPath(path);
+    String directory = FileSetContentValidator.parentPath(path);
     while (!isAtOrBelow(levels.element().path(), directory)) {
       levels.pop().stream().close();
     }
@@ -74,7 +74,7 @@ final class SecureDirectoryTree implements Closeable {
           new OpenDirectory(
               next,
               levels.element().stream()
-                  .newDirectoryStream(fileName(next), LinkOption.NOFOLLOW_LINKS)));
+                  .newDirectoryStream(lastPathComponent(next), LinkOption.NOFOLLOW_LINKS)));
     }
     return levels.element().stream();
   }
@@ -85,7 +85,7 @@ final class SecureDirectoryTree implements Closeable {
         || path.startsWith(ancestorPath + "/");
   }
 
-  private static Path fileName(String path) {
+  private static Path lastPathComponent(String path) {
     return Path.of(path.substring(path.lastIndexOf('/') + 1));
   }
 
@@ -93,7 +93,8 @@ final class SecureDirectoryTree implements Closeable {
     return Channels.newInputStream(
         openParent(path)
             .newByteChannel(
-                fileName(path), Set.of(StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS)));
+                lastPathComponent(path),
+                Set.of(StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS)));
   }
 
   /** Renames a directory of another tree into this one. */
@@ -102,7 +103,7 @@ final class SecureDirectoryTree implements Closeable {
     writeObserver.beforeWrite("rename " + targetPath);
     sourceTree
         .openParent(sourcePath)
-        .move(fileName(sourcePath), openParent(targetPath), fileName(targetPath));
+        .move(lastPathComponent(sourcePath), openParent(targetPath), lastPathComponent(targetPath));
   }
 
   /**
@@ -120,12 +121,12 @@ final class SecureDirectoryTree implements Closeable {
     SecureDirectoryStream<Path> metadataStream = metadataTree.levels.getLast().stream();
     metadataTree
         .openParent(stagedPath)
-        .move(fileName(stagedPath), metadataStream, fileName(OUTGOING));
-    String parent = FileSetContentRules.parentPath(path);
+        .move(lastPathComponent(stagedPath), metadataStream, lastPathComponent(OUTGOING));
+    String parent = FileSetContentValidator.parentPath(path);
     try (NativeFiles.Directory in = NativeFiles.openDirectory(root, parent)) {
-      if (!AtomicFileExchange.exchange(
-          metadataTree.root.resolve(OUTGOING), in.path().resolve(fileName(path)))) {
-        metadataStream.move(fileName(OUTGOING), openParent(path), fileName(path));
+      if (!AtomicFileExchange.tryExchange(
+          metadataTree.root.resolve(OUTGOING), in.path().resolve(lastPathComponent(path)))) {
+        metadataStream.move(lastPathComponent(OUTGOING), openParent(path), lastPathComponent(path));
       }
     }
   }
@@ -150,12 +151,15 @@ final class SecureDirectoryTree implements Closeable {
       throws IOException {
     writeObserver.beforeWrite("delete " + path);
     openParent(path)
-        .move(fileName(path), metadataTree.levels.getLast().stream(), fileName(OUTGOING));
+        .move(
+            lastPathComponent(path),
+            metadataTree.levels.getLast().stream(),
+            lastPathComponent(OUTGOING));
   }
 
   void deleteDirectory(String path) throws IOException {
     writeObserver.beforeWrite("rmdir " + path);
-    openParent(path).deleteDirectory(fileName(path));
+    openParent(path).deleteDirectory(lastPathComponent(path));
   }
 
   /**
@@ -205,8 +209,8 @@ final class SecureDirectoryTree implements Closeable {
     PosixFileAttributeView view = attributeView(entry.path());
     if (entry.type() == Type.FILE && PosixAcls.hasAccessAcl(file)) {
       try (NativeFiles.Directory parent =
-          NativeFiles.openDirectory(root, FileSetContentRules.parentPath(entry.path()))) {
-        Path pinned = parent.path().resolve(fileName(entry.path()));
+          NativeFiles.openDirectory(root, FileSetContentValidator.parentPath(entry.path()))) {
+        Path pinned = parent.path().resolve(lastPathComponent(entry.path()));
         PosixAcls.copyAclRestrictedToMode(pinned, pinned, entry.mode());
       }
       owners.setOwner(view, entry);
@@ -236,7 +240,7 @@ final class SecureDirectoryTree implements Closeable {
   private PosixFileAttributeView attributeView(String path) throws IOException {
     return openParent(path)
         .getFileAttributeView(
-            fileName(path), PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+            lastPathComponent(path), PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
   }
 
   /**

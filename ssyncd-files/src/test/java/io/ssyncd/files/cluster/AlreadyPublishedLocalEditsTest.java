@@ -43,19 +43,19 @@ class AlreadyPublishedLocalEditsTest {
     Manifest outgoing = file("new", 2);
 
     assertThat(
-            AlreadyPublishedLocalEdits.wouldReplaceFileRewrittenWithSameContent(
+            AlreadyPublishedLocalEdits.wouldReplaceLocallyTouchedFile(
                 outgoing, file("new", 3), file("old", 1)))
         .isTrue();
     assertThat(
-            AlreadyPublishedLocalEdits.wouldReplaceFileRewrittenWithSameContent(
+            AlreadyPublishedLocalEdits.wouldReplaceLocallyTouchedFile(
                 outgoing, file("new", 3), Manifest.EMPTY))
         .isTrue();
     assertThat(
-            AlreadyPublishedLocalEdits.wouldReplaceFileRewrittenWithSameContent(
+            AlreadyPublishedLocalEdits.wouldReplaceLocallyTouchedFile(
                 outgoing, outgoing, file("old", 1)))
         .isFalse();
     assertThat(
-            AlreadyPublishedLocalEdits.wouldReplaceFileRewrittenWithSameContent(
+            AlreadyPublishedLocalEdits.wouldReplaceLocallyTouchedFile(
                 outgoing, file("new", 3), file("new", 1)))
         .isFalse();
   }

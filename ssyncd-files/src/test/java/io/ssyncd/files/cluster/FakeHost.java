@@ -1,13 +1,13 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.BlobStore;
-import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalEditHistory;
-import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.LocalEditsBlockReloadException;
+import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.files.ScanDepth;
@@ -220,7 +220,7 @@ final class FakeHost {
    * The live directory and blob store as seen by one run of the daemon. Most operations fail after
    * the simulated process has died.
    */
-  final class Process implements LocalTree, BlobStore {
+  final class Process implements LocalFileSetDirectory, BlobStore {
     private FileSet set;
     private final Map<Long, Manifest> staged = new HashMap<>();
     private final LocalEditHistory history = new LocalEditHistory();
@@ -324,7 +324,7 @@ final class FakeHost {
     }
 
     @Override
-    public Manifest prepareForPublishing(Manifest before, boolean force)
+    public Manifest storeAndCheckFilesToPublish(Manifest before, boolean force)
         throws FileSetRefusedException {
       synchronized (FakeHost.this) {
         Manifest tree = manifest(live);
@@ -339,7 +339,7 @@ final class FakeHost {
     }
 
     @Override
-    public Manifest prepareForPublishing(Path from, Manifest before, boolean force) {
+    public Manifest storeAndCheckFilesToPublish(Path from, Manifest before, boolean force) {
       throw new UnsupportedOperationException();
     }
 
@@ -455,7 +455,7 @@ final class FakeHost {
 
     @Override
     public long resumeInstallAndGetLastCompleteVersion() {
-      return liveVersion();
+      return installedVersion();
     }
 
     @Override
@@ -474,7 +474,7 @@ final class FakeHost {
     }
 
     @Override
-    public boolean deleteConflictCopiesMatchingVersion(long number, Manifest proven) {
+    public boolean deleteConflictCopiesContainedInVersion(long number, Manifest proven) {
       synchronized (FakeHost.this) {
         displaced
             .entrySet()
@@ -500,7 +500,7 @@ final class FakeHost {
     }
 
     @Override
-    public void markPublished(long number, Manifest ours) {
+    public void markPublishedVersionAsInstalled(long number, Manifest ours) {
       synchronized (FakeHost.this) {
         crashIfScheduled("acknowledge");
         version = number;
@@ -519,7 +519,7 @@ final class FakeHost {
       synchronized (FakeHost.this) {
         crashIfScheduled("reload");
         if (!manifest(live).equals(appliedManifest) && live.containsValue("refuse " + name)) {
-          throw new EditsRefusedException(
+          throw new LocalEditsBlockReloadException(
               new FileSetRefusedException(RefusalReason.CHECK, "an edit is bad"));
         }
         reloads.add(name);
@@ -533,7 +533,7 @@ final class FakeHost {
     }
 
     @Override
-    public long liveVersion() {
+    public long installedVersion() {
       synchronized (FakeHost.this) {
         checkAlive();
         return version;

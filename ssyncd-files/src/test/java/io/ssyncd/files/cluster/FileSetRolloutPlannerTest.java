@@ -80,13 +80,17 @@ class FileSetRolloutPlannerTest {
     FileSetVersionHistory staged = versions(State.STAGED, false);
     setStagingProgress("lb1", FileSetRolloutStepProgress.State.READY, "");
     setStagingProgress("lb2", FileSetRolloutStepProgress.State.WORKING, "");
-    assertThat(planner.nextStep(staged, members("lb1", "lb2"), 0)).isNull();
-    assertThat(planner.nextStep(staged, members("lb1", "lb2", "lb3"), SECOND)).isNull();
+    assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 0)).isNull();
+    assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2", "lb3"), SECOND))
+        .isNull();
     setStagingProgress("lb2", FileSetRolloutStepProgress.State.READY, "");
-    assertThat(planner.nextStep(staged, members("lb1", "lb2", "lb3"), SECOND)).isNull();
-    assertThat(planner.nextStep(staged, members("lb1", "lb2"), SECOND))
+    assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2", "lb3"), SECOND))
+        .isNull();
+    assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), SECOND))
         .isEqualTo(stateChangeEntry(State.LIVE, ""));
-    assertThat(planner.nextStep(versions(State.STAGED, true), members("lb1", "lb2"), SECOND))
+    assertThat(
+            planner.decideNextRolloutStep(
+                versions(State.STAGED, true), members("lb1", "lb2"), SECOND))
         .as("a dry run")
         .isEqualTo(stateChangeEntry(State.DROPPED, ""));
   }
@@ -95,7 +99,8 @@ class FileSetRolloutPlannerTest {
   void leaderDropsVersionWhenAnyMemberRejectsIt() {
     setStagingProgress("lb1", FileSetRolloutStepProgress.State.READY, "");
     setStagingProgress("lb2", FileSetRolloutStepProgress.State.REFUSED, "line 3 is bad");
-    assertThat(planner.nextStep(versions(State.STAGED, false), members("lb1", "lb2"), 0))
+    assertThat(
+            planner.decideNextRolloutStep(versions(State.STAGED, false), members("lb1", "lb2"), 0))
         .isEqualTo(stateChangeEntry(State.DROPPED, "lb2: line 3 is bad"));
   }
 
@@ -104,9 +109,9 @@ class FileSetRolloutPlannerTest {
     FileSetVersionHistory staged = versions(State.STAGED, false);
     setStagingProgress("lb1", FileSetRolloutStepProgress.State.READY, "");
     setStagingProgress("lb2", FileSetRolloutStepProgress.State.WORKING, "the disk is full");
-    assertThat(planner.nextStep(staged, members("lb1", "lb2"), 0)).isNull();
-    assertThat(planner.nextStep(staged, members("lb1", "lb2"), 59 * SECOND)).isNull();
-    assertThat(planner.nextStep(staged, members("lb1", "lb2"), 60 * SECOND))
+    assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 0)).isNull();
+    assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 59 * SECOND)).isNull();
+    assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 60 * SECOND))
         .isEqualTo(
             stateChangeEntry(
                 State.DROPPED,
@@ -122,11 +127,12 @@ class FileSetRolloutPlannerTest {
           "lb2",
           state(
               0,
-              FileSetRolloutStepProgress.ofWorkInProgress(VERSION, done, ""),
+              FileSetRolloutStepProgress.ofRunningStep(VERSION, done, ""),
               FileSetRolloutStepProgress.NONE));
-      assertThat(planner.nextStep(staged, members("lb1", "lb2"), done * 50 * SECOND)).isNull();
+      assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), done * 50 * SECOND))
+          .isNull();
     }
-    assertThat(planner.nextStep(staged, members("lb1", "lb2"), 260 * SECOND))
+    assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 260 * SECOND))
         .isEqualTo(
             stateChangeEntry(
                 State.DROPPED, "the version was not fetched and checked within 60 s by lb2"));
@@ -140,14 +146,15 @@ class FileSetRolloutPlannerTest {
       setReloadProgress(member, FileSetRolloutStepProgress.NONE);
     }
     for (String next : List.of("lb2", "lb3", "lb1")) {
-      assertThat(planner.nextStep(live, all, 0)).isNull();
-      setReloadProgress(next, FileSetRolloutStepProgress.ofWorkInProgress(VERSION, 0, ""));
-      assertThat(planner.nextStep(live, all, 0)).isNull();
+      assertThat(planner.decideNextRolloutStep(live, all, 0)).isNull();
+      setReloadProgress(next, FileSetRolloutStepProgress.ofRunningStep(VERSION, 0, ""));
+      assertThat(planner.decideNextRolloutStep(live, all, 0)).isNull();
       assertThat(reloads).as("it alone is asked").containsExactly(next, next);
       reloads.clear();
       setReloadProgress(next, FileSetRolloutStepProgress.ofCompletedStep(VERSION));
     }
-    assertThat(planner.nextStep(live, all, 0)).isEqualTo(stateChangeEntry(State.PROVEN, ""));
+    assertThat(planner.decideNextRolloutStep(live, all, 0))
+        .isEqualTo(stateChangeEntry(State.PROVEN, ""));
     assertThat(reloads).isEmpty();
   }
 
@@ -157,13 +164,13 @@ class FileSetRolloutPlannerTest {
     setReloadProgress("lb1", FileSetRolloutStepProgress.NONE);
     setReloadProgress(
         "lb2", FileSetRolloutStepProgress.ofRefusedStep(VERSION, "it does not start"));
-    assertThat(planner.nextStep(live, members("lb1", "lb2"), 0))
+    assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), 0))
         .isEqualTo(stateChangeEntry(State.BACK, "lb2: it does not start"));
     assertThat(reloads).isEmpty();
 
-    setReloadProgress("lb2", FileSetRolloutStepProgress.ofWorkInProgress(VERSION, 0, ""));
-    assertThat(planner.nextStep(live, members("lb1", "lb2"), SECOND)).isNull();
-    assertThat(planner.nextStep(live, members("lb1", "lb2"), 121 * SECOND))
+    setReloadProgress("lb2", FileSetRolloutStepProgress.ofRunningStep(VERSION, 0, ""));
+    assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), SECOND)).isNull();
+    assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), 121 * SECOND))
         .isEqualTo(stateChangeEntry(State.BACK, "lb2 did not reload its service within 120 s"));
   }
 
@@ -172,9 +179,11 @@ class FileSetRolloutPlannerTest {
     FileSetVersionHistory live = versions(State.LIVE, false);
     setReloadProgress("lb1", FileSetRolloutStepProgress.ofCompletedStep(VERSION));
     setStagingProgress("lb2", FileSetRolloutStepProgress.State.WORKING, "");
-    assertThat(planner.nextStep(live, members("lb1", "lb2"), 0)).as("it catches up").isNull();
+    assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), 0))
+        .as("it catches up")
+        .isNull();
     setStagingProgress("lb2", FileSetRolloutStepProgress.State.REFUSED, "no such user");
-    assertThat(planner.nextStep(live, members("lb1", "lb2"), 0))
+    assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), 0))
         .isEqualTo(stateChangeEntry(State.PROVEN, ""));
   }
 
@@ -188,14 +197,15 @@ class FileSetRolloutPlannerTest {
         FileSetRolloutStepProgress.ofRefusedStep(VERSION, "not permitted");
     setReloadProgress("lb1", FileSetRolloutStepProgress.NONE);
     states.put("lb2", state(0, FileSetRolloutStepProgress.NONE, failed));
-    assertThat(planner.nextStep(versions(State.LIVE, false), members("lb1", "lb2"), 0))
+    assertThat(planner.decideNextRolloutStep(versions(State.LIVE, false), members("lb1", "lb2"), 0))
         .isEqualTo(stateChangeEntry(State.BACK, "lb2: not permitted"));
   }
 
   @Test
   void plansNoRolloutStepWhenThereAreNoMembersOrNoVersions() {
-    assertThat(planner.nextStep(versions(State.LIVE, false), List.of(), 0)).isNull();
-    assertThat(planner.nextStep(versions(State.STAGED, false), List.of(), 0)).isNull();
-    assertThat(planner.nextStep(FileSetVersionHistory.NONE, members("lb1"), 0)).isNull();
+    assertThat(planner.decideNextRolloutStep(versions(State.LIVE, false), List.of(), 0)).isNull();
+    assertThat(planner.decideNextRolloutStep(versions(State.STAGED, false), List.of(), 0)).isNull();
+    assertThat(planner.decideNextRolloutStep(FileSetVersionHistory.NONE, members("lb1"), 0))
+        .isNull();
   }
 }

@@ -75,10 +75,15 @@ class FileSetSettingsDigestTest {
     Path link = Files.createSymbolicLink(dir.resolve("link"), one);
     FileSetSettingsDigest missing = setup.withBootIdAndInodeOf(dir.resolve("missing"));
     assertThat(
-            setup.withBootIdAndInodeOf(one).sharesDirectoryWith(setup.withBootIdAndInodeOf(link)))
+            setup
+                .withBootIdAndInodeOf(one)
+                .usesSamePhysicalDirectoryAs(setup.withBootIdAndInodeOf(link)))
         .isTrue();
-    assertThat(setup.withBootIdAndInodeOf(one).sharesDirectoryWith(setup.withBootIdAndInodeOf(dir)))
+    assertThat(
+            setup
+                .withBootIdAndInodeOf(one)
+                .usesSamePhysicalDirectoryAs(setup.withBootIdAndInodeOf(dir)))
         .isFalse();
-    assertThat(missing.sharesDirectoryWith(missing)).isFalse();
+    assertThat(missing.usesSamePhysicalDirectoryAs(missing)).isFalse();
   }
 }

@@ -50,7 +50,7 @@ class FileSetVersionHistoryTest {
     long first = publishSuccessfulVersion("a");
     assertThat(apply(stageEntry(first, "b"))).isEqualTo(Outcome.APPLIED);
     long second = index;
-    FileSetVersion staged = table.historyOf("web").inProgress();
+    FileSetVersion staged = table.historyOf("web").versionBeingRolledOut();
     assertThat(staged.number()).isEqualTo(second);
     assertThat(staged.base()).isEqualTo(first);
     assertThat(staged.atMs()).isEqualTo(second * 1000);
@@ -60,7 +60,7 @@ class FileSetVersionHistoryTest {
     assertThat(table.historyOf("web").currentVersionNumber()).isEqualTo(second);
     apply(stateChangeEntry(second, State.BACK));
     assertThat(table.historyOf("web").currentVersionNumber()).isEqualTo(first);
-    assertThat(table.historyOf("web").inProgress()).isNull();
+    assertThat(table.historyOf("web").versionBeingRolledOut()).isNull();
     assertThat(table.historyOf("web").find(second).why()).isEqualTo("why");
     assertThat(changed).hasSize(6).containsOnly("web");
   }

@@ -68,12 +68,15 @@ class FileSetsTest {
         List.of(new UnpublishablePath("shop.key", UnpublishablePath.Cause.ACL));
     cluster.host("b").edit("page", "draft");
     for (String member : List.of("a", "b")) {
-      FileSetWorker local = cluster.sets(member).localSetsOrThrow().workersByName().get(SET);
-      awaitThat(member + " reports its files", () -> !local.state().problem().isEmpty());
-      assertThat(local.state().isBlockedFromApplyingVersions())
+      FileSetWorker local = cluster.sets(member).localFileSetsOrThrow().workersByName().get(SET);
+      awaitThat(
+          member + " reports its files", () -> !local.stateReportedToPeers().problem().isEmpty());
+      assertThat(local.stateReportedToPeers().isBlockedFromApplyingVersions())
           .as("grounds for files-behind")
           .isFalse();
-      assertThat(FileSetReadiness.determineReadiness(local, local.state(), next).reason())
+      assertThat(
+              FileSetReadiness.determineReadiness(local, local.stateReportedToPeers(), next)
+                  .reason())
           .isEqualTo("version " + next + " is being applied");
     }
   }
@@ -88,7 +91,7 @@ class FileSetsTest {
 
     cluster.host("b").edit("index", "draft");
     awaitThat("the warning is raised", () -> warningCodes("b").contains("files-unpublished"));
-    FileSetReadiness readiness = new FileSetReadiness(cluster.sets("b").localSetsOrThrow());
+    FileSetReadiness readiness = new FileSetReadiness(cluster.sets("b").localFileSetsOrThrow());
     long second = Readiness.MAX_DELAY.toNanos();
     assertThat(readiness.readinessByFileSet(0)).containsEntry("files web", Readiness.READY);
     assertThat(readiness.readinessByFileSet(second)).containsEntry("files web", Readiness.READY);
@@ -99,7 +102,7 @@ class FileSetsTest {
   @Test
   void acceptsOperatorRequestAfterThousandsOfWorkerWakeUps() throws Exception {
     startCluster(false, "a", "b", "w");
-    FileSetWorker local = cluster.sets("b").localSetsOrThrow().workersByName().get(SET);
+    FileSetWorker local = cluster.sets("b").localFileSetsOrThrow().workersByName().get(SET);
     CompletableFuture<Void> burstIsOver = new CompletableFuture<>();
     local.execute(burstIsOver::join);
     for (int event = 0; event < 10_000; event++) {
@@ -123,7 +126,7 @@ class FileSetsTest {
   private static FileSetRefusedException awaitRefusal(CompletableFuture<?> of) {
     assertThat(of).failsWithin(AWAIT_TIMEOUT);
     return (FileSetRefusedException)
-        of.handle((done, error) -> FileSetContext.unwrapCause(error)).join();
+        of.handle((done, error) -> SharedFileSetDependencies.unwrapCause(error)).join();
   }
 
   @Test

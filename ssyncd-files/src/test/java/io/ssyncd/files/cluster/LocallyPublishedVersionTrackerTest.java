@@ -47,7 +47,7 @@ class LocallyPublishedVersionTrackerTest {
           List<FileSetVersion> all =
               cluster
                   .sets("a")
-                  .localSetsOrThrow()
+                  .localFileSetsOrThrow()
                   .context()
                   .table()
                   .historyOf(FilesCluster.SET)

@@ -151,7 +151,7 @@ class MergingTest {
         () ->
             cluster
                 .sets("b")
-                .localSetsOrThrow()
+                .localFileSetsOrThrow()
                 .findWorker(SET)
                 .tree()
                 .listOverwrittenLocalEdits()

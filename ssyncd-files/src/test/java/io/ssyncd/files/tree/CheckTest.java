@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.LocalEditsBlockReloadException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.ScanDepth;
@@ -69,7 +69,7 @@ class CheckTest {
     setCheckScript(
         "set -e; cd \"$1\"; grep -q new a.cfg; grep -q same b.cfg; test ! -e gone;"
             + " grep -q mine local; grep -q mine certs/x.sock");
-    two.open(DiskWriteObserver.NONE);
+    two.open(BeforeDiskWriteHook.NONE);
     Files.delete(one.etc.resolve("gone"));
     Manifest next = one.write("a.cfg", "new").collect();
     two.fetch(next, one);
@@ -94,7 +94,7 @@ class CheckTest {
     two.reload.addAll(List.of("/bin/sh", "-c", "echo read >> " + dir.resolve("reloads")));
     two.write("a.cfg", "new");
     Manifest next = two.collect();
-    two.tree().markPublished(8, next);
+    two.tree().markPublishedVersionAsInstalled(8, next);
     two.write("a.cfg", "bad");
     assertThatThrownBy(() -> two.tree().runReloadCommand())
         .isInstanceOf(IOException.class)
@@ -109,12 +109,13 @@ class CheckTest {
   @Test
   void refusesServiceReloadWhileFileIsOpenForWriting() throws Exception {
     setCheckScript("true");
-    two.tree().markPublished(8, two.write("a.cfg", "new").collect());
+    two.tree().markPublishedVersionAsInstalled(8, two.write("a.cfg", "new").collect());
     try (OutputStream writer = Files.newOutputStream(two.etc.resolve("next.pem"))) {
       writer.write('h');
       assertThatThrownBy(() -> two.tree().runReloadCommand())
           .isInstanceOfSatisfying(
-              EditsRefusedException.class, e -> assertThat(e.isFileStillBeingWritten()).isTrue())
+              LocalEditsBlockReloadException.class,
+              e -> assertThat(e.isFileStillBeingWritten()).isTrue())
           .hasMessageContaining(
               UnpublishablePath.describe(
                   List.of(new UnpublishablePath("next.pem", UnpublishablePath.Cause.OPEN))));
@@ -130,7 +131,7 @@ class CheckTest {
   void discardsFilesWrittenByCheckCommand() throws Exception {
     two.applyVersion(7, one.write("a.cfg", "old").write("b.cfg", "same").collect(), one);
     setCheckScript("cd \"$1\"; echo checked | tee -a a.cfg b.cfg > log");
-    two.open(DiskWriteObserver.NONE);
+    two.open(BeforeDiskWriteHook.NONE);
     Manifest next = one.write("a.cfg", "new").collect();
     two.applyVersion(8, next, one);
     assertThat(two.names()).containsExactly("a.cfg", "b.cfg");
@@ -138,7 +139,7 @@ class CheckTest {
 
     Manifest edited = two.write("a.cfg", "edited").collect();
     two.tree().stageAndCheckVersion(9, edited);
-    two.tree().markPublished(9, edited);
+    two.tree().markPublishedVersionAsInstalled(9, edited);
     assertThat(ManifestCodec.digestIgnoringTimes(two.tree().scan(ScanDepth.ALL_FILES)))
         .isEqualTo(ManifestCodec.digestIgnoringTimes(edited));
     assertThat(two.read("a.cfg")).isEqualTo("edited");
@@ -151,7 +152,7 @@ class CheckTest {
     two.write("a.cfg", "old");
     setCheckScript("grep -q new \"$1/a.cfg\"");
 
-    assertThat(two.tree().prepareForPublishing(from, Manifest.EMPTY, false).byPath())
+    assertThat(two.tree().storeAndCheckFilesToPublish(from, Manifest.EMPTY, false).byPath())
         .containsOnlyKeys("a.cfg");
     assertThat(two.read("a.cfg")).isEqualTo("old");
     assertThatThrownBy(two::collect).hasMessageContaining("code 1");
@@ -170,7 +171,7 @@ class CheckTest {
     one.write("a.cfg", "good");
     two.applyVersion(7, one.collect(), one);
     setCheckScript("echo \"line 3: $(cat \"$1/a.cfg\")\"; exit 4");
-    two.open(DiskWriteObserver.NONE);
+    two.open(BeforeDiskWriteHook.NONE);
     Manifest next = one.write("a.cfg", "wrong").collect();
     two.fetch(next, one);
 

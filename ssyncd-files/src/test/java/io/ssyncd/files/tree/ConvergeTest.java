@@ -74,13 +74,13 @@ class ConvergeTest {
   private static Hash digest(TestHost host) throws Exception {
     FileSetExcludeRules excludes = new FileSetExcludeRules(host.set().exclude());
     FileSetScanner reader =
-        new FileSetScanner(host.etc, host.etc, excludes, new BulkFileWorkThrottle());
+        new FileSetScanner(host.etc, host.etc, excludes, new FileProcessingThrottle());
     return ManifestCodec.digestIgnoringTimes(reader.scan(ScanDepth.ALL_FILES, Set.of()).manifest());
   }
 
   private static long publish(TestHost one, TestHost two, long version) throws Exception {
     try {
-      Manifest next = one.tree().prepareForPublishing(Manifest.EMPTY, true);
+      Manifest next = one.tree().storeAndCheckFilesToPublish(Manifest.EMPTY, true);
       two.applyVersion(version, next, one);
       return version;
     } catch (FileSetRefusedException e) {
@@ -126,7 +126,7 @@ class ConvergeTest {
       }
       case 3 -> {
         if (random.nextInt(100) == 0) {
-          StagedTree.deleteAll(directory);
+          VersionStagingDirectory.deleteDirectoryRecursively(directory);
         }
       }
       default -> {

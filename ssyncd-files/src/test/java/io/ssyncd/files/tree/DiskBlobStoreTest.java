@@ -83,7 +83,7 @@ class DiskBlobStoreTest {
     new Random(size).nextBytes(bytes);
     Hash hash = Hash.of(bytes);
     blobs.put(hash, new ByteArrayInputStream(bytes));
-    StagedTree.deleteAll(dir.resolve("blobs"));
+    VersionStagingDirectory.deleteDirectoryRecursively(dir.resolve("blobs"));
     assertThat(blobs.has(hash)).isFalse();
     blobs.put(hash, new ByteArrayInputStream(bytes));
     assertThat(blobs.read(hash, 0, 100_000)).isEqualTo(bytes);

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.Manifest;
@@ -79,7 +79,7 @@ class DiskFileSetTreeTest {
     assertThat(two.applyVersion(7, one.collect(), one)).isFalse();
 
     assertHostsHaveSameFiles();
-    assertThat(two.tree().liveVersion()).isEqualTo(7);
+    assertThat(two.tree().installedVersion()).isEqualTo(7);
     assertThat(two.read("certs/current")).isEqualTo("key");
     assertThat(Files.getLastModifiedTime(two.etc.resolve("a.cfg")).toMillis())
         .isEqualTo(1_234_567_890_123L);
@@ -90,7 +90,7 @@ class DiskFileSetTreeTest {
   void firstVersionPreservesExistingFilesAsConflictCopies() throws Exception {
     one.write("a.cfg", "right").write("same", "same");
     two.write("a.cfg", "left over").write("old/b.cfg", "old").write("same", "same");
-    assertThat(two.tree().liveVersion()).isZero();
+    assertThat(two.tree().installedVersion()).isZero();
 
     assertThat(two.applyVersion(7, one.collect(), one)).isTrue();
 
@@ -126,9 +126,9 @@ class DiskFileSetTreeTest {
     Manifest first = one.write("a", "1").write("b", "1").collect();
     one.write("a", "2");
     one.tree().stageAndCheckVersion(7, first);
-    one.tree().markPublished(7, first);
+    one.tree().markPublishedVersionAsInstalled(7, first);
     assertThat(one.read("a")).isEqualTo("2");
-    assertThat(one.tree().liveVersion()).isEqualTo(7);
+    assertThat(one.tree().installedVersion()).isEqualTo(7);
     assertThat(Files.getLastModifiedTime(one.etc.resolve("b")).to(TimeUnit.NANOSECONDS) % 1_000_000)
         .isZero();
 
@@ -144,8 +144,8 @@ class DiskFileSetTreeTest {
   void replacesPathsWhoseFileTypeChanged() throws Exception {
     one.write("file", "1").write("dir/in/deep", "1").write("real/x", "1").link("link", "file");
     two.applyVersion(7, one.collect(), one);
-    StagedTree.deleteAll(one.etc.resolve("dir"));
-    StagedTree.deleteAll(one.etc.resolve("real"));
+    VersionStagingDirectory.deleteDirectoryRecursively(one.etc.resolve("dir"));
+    VersionStagingDirectory.deleteDirectoryRecursively(one.etc.resolve("real"));
     Files.delete(one.etc.resolve("file"));
     Files.delete(one.etc.resolve("link"));
     one.write("file/now", "2").write("dir", "2").write("link/now", "2").link("real", "dir");
@@ -159,13 +159,13 @@ class DiskFileSetTreeTest {
     one.write("run/a.cfg", "1").write("b", "1");
     two.applyVersion(7, one.collect(), one);
     two.write("run/x.sock", "").write("local", "this host's");
-    StagedTree.deleteAll(one.etc.resolve("run"));
+    VersionStagingDirectory.deleteDirectoryRecursively(one.etc.resolve("run"));
     two.applyVersion(8, one.collect(), one);
 
     assertThat(two.etc.resolve("run/x.sock")).exists();
     assertThat(two.read("local")).isEqualTo("this host's");
     assertHostsHaveSameFiles();
-    two.open(DiskWriteObserver.NONE);
+    two.open(BeforeDiskWriteHook.NONE);
     assertHostsHaveSameFiles();
 
     two.write("run/new.cfg", "1");
@@ -277,8 +277,8 @@ class DiskFileSetTreeTest {
   @Test
   void refillsDeletedContentStoreFromUneditedInstalledFiles() throws Exception {
     Manifest first = one.write("a", "1").write("b", "2").collect();
-    one.tree().markPublished(7, first);
-    StagedTree.deleteAll(dir.resolve("one/data/blobs"));
+    one.tree().markPublishedVersionAsInstalled(7, first);
+    VersionStagingDirectory.deleteDirectoryRecursively(dir.resolve("one/data/blobs"));
     assertThat(one.blobs.findMissing(first.contentHashes())).hasSize(2);
     one.write("b", "edited");
 
@@ -320,8 +320,8 @@ class DiskFileSetTreeTest {
     Manifest next = one.write("dir/a", "2").collect();
     two.fetch(next, one);
     two.tree().stageAndCheckVersion(8, next);
-    StagedTree.deleteAll(two.etc.resolve("dir"));
-    two.open(DiskWriteObserver.NONE).installVersionMergingLocalEdits(8, next);
+    VersionStagingDirectory.deleteDirectoryRecursively(two.etc.resolve("dir"));
+    two.open(BeforeDiskWriteHook.NONE).installVersionMergingLocalEdits(8, next);
     assertHostsHaveSameFiles();
   }
 
@@ -347,7 +347,7 @@ class DiskFileSetTreeTest {
     Files.delete(one.etc.resolve("out"));
 
     try (RandomAccessFile large = new RandomAccessFile(one.etc.resolve("large").toFile(), "rw")) {
-      large.setLength(FileSetContentRules.MAX_FILE_BYTES + 1);
+      large.setLength(FileSetContentValidator.MAX_FILE_BYTES + 1);
     }
     assertRefused(RefusalReason.BOUND, "large", one::collect);
   }
@@ -359,18 +359,20 @@ class DiskFileSetTreeTest {
     Files.delete(one.etc.resolve("a"));
     Files.delete(one.etc.resolve("b"));
     assertRefused(
-        RefusalReason.SHRUNK, "2 of 3 files", () -> one.tree().prepareForPublishing(before, false));
-    assertThat(one.tree().prepareForPublishing(before, true).entries()).hasSize(1);
+        RefusalReason.SHRUNK,
+        "2 of 3 files",
+        () -> one.tree().storeAndCheckFilesToPublish(before, false));
+    assertThat(one.tree().storeAndCheckFilesToPublish(before, true).entries()).hasSize(1);
 
-    StagedTree.deleteAll(one.etc);
+    VersionStagingDirectory.deleteDirectoryRecursively(one.etc);
     assertRefused(
         RefusalReason.SHRUNK,
         "not a directory",
-        () -> one.tree().prepareForPublishing(before, true));
+        () -> one.tree().storeAndCheckFilesToPublish(before, true));
     assertRefused(
         RefusalReason.SHRUNK, "not a directory", () -> one.tree().stageAndCheckVersion(7, before));
     assertThat(one.etc).doesNotExist();
-    assertThat(one.tree().liveVersion()).isZero();
+    assertThat(one.tree().installedVersion()).isZero();
   }
 
   @Test
@@ -418,12 +420,12 @@ class DiskFileSetTreeTest {
         ExternalCommand.run(List.of("mount", "--bind", real, at)).exitCode() == 0, "root mounts");
     try {
       two.applyVersion(7, one.write("a", "1").collect(), one);
-      assertThat(two.tree().liveVersion()).isEqualTo(7);
+      assertThat(two.tree().installedVersion()).isEqualTo(7);
     } finally {
       ExternalCommand.run(List.of("umount", "-l", at)).assertSuccess();
     }
 
-    assertThat(two.tree().liveVersion()).isZero();
+    assertThat(two.tree().installedVersion()).isZero();
   }
 
   /**
@@ -432,12 +434,12 @@ class DiskFileSetTreeTest {
   @Test
   void installedVersionIsRememberedWhenMetadataDirectoryIsDeleted() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);
-    StagedTree.deleteAll(two.etc.resolve(".ssyncd"));
+    VersionStagingDirectory.deleteDirectoryRecursively(two.etc.resolve(".ssyncd"));
     two.write("a", "edited");
 
-    assertThat(two.tree().liveVersion()).isEqualTo(7);
+    assertThat(two.tree().installedVersion()).isEqualTo(7);
     assertThat(two.collect().entries()).hasSize(1);
-    assertThat(two.open(DiskWriteObserver.NONE).liveVersion())
+    assertThat(two.open(BeforeDiskWriteHook.NONE).installedVersion())
         .as("it is written again")
         .isEqualTo(7);
   }
@@ -451,14 +453,14 @@ class DiskFileSetTreeTest {
     two.applyVersion(8, one.write("a", "2").collect(), one);
     two.tree().scan(ScanDepth.CHANGED_FILES);
     Files.move(two.etc, two.etc.resolveSibling("bad"));
-    assertThat(two.tree().liveVersion()).as("somebody is at it").isEqualTo(8);
+    assertThat(two.tree().installedVersion()).as("somebody is at it").isEqualTo(8);
     Files.move(older, two.etc);
 
-    assertThat(two.tree().liveVersion()).isEqualTo(8);
+    assertThat(two.tree().installedVersion()).isEqualTo(8);
     await("the next scan").atMost(30, TimeUnit.SECONDS).until(two.tree()::isScanDue);
     assertThat(ManifestCodec.digestIgnoringTimes(two.collect()))
         .isNotEqualTo(ManifestCodec.digestIgnoringTimes(one.collect()));
-    assertThat(two.tree().liveVersion()).isEqualTo(8);
+    assertThat(two.tree().installedVersion()).isEqualTo(8);
     assertThat(two.read("a")).isEqualTo("1");
   }
 
@@ -475,6 +477,6 @@ class DiskFileSetTreeTest {
     two.applyVersion(9, second, one);
     assertThat(two.tree().installVersionMergingLocalEdits(7, first)).isFalse();
     assertThat(two.read("a")).isEqualTo("1");
-    assertThat(two.tree().liveVersion()).isEqualTo(7);
+    assertThat(two.tree().installedVersion()).isEqualTo(7);
   }
 }

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.LocalEditsBlockReloadException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.files.OverwrittenLocalEdit.Cause;
@@ -62,7 +62,9 @@ class DisplacedTest {
               + " "
               + each.cause()
               + " "
-              + (each.hasCopy() ? two.read(each.conflictCopyPath()) : each.undoneOwnerAndMode()));
+              + (each.hasConflictCopy()
+                  ? two.read(each.conflictCopyPath())
+                  : each.undoneOwnerAndMode()));
     }
     return all;
   }
@@ -76,12 +78,12 @@ class DisplacedTest {
   void aConflictIsReportedAcrossRestartsUntilItIsDismissed() throws Exception {
     two.write("b", "unrelated");
     applyConflictingVersion(8, "mine");
-    two.open(DiskWriteObserver.NONE);
+    two.open(BeforeDiskWriteHook.NONE);
     assertThat(describeConflictCopies()).containsExactly("a CONFLICT mine");
     assertThat(two.read("b")).isEqualTo("unrelated");
 
     two.tree().dismissConflictCopies();
-    two.open(DiskWriteObserver.NONE);
+    two.open(BeforeDiskWriteHook.NONE);
     assertThat(describeConflictCopies()).isEmpty();
     assertThat(two.readConflictCopy(8, "a")).isEqualTo("mine");
   }
@@ -90,11 +92,11 @@ class DisplacedTest {
   void deletesConflictCopyOnceItsContentIsPublished() throws Exception {
     applyConflictingVersion(8, "mine");
     Manifest withIt = one.write("a", "mine").collect();
-    two.tree().deleteConflictCopiesMatchingVersion(6, withIt);
-    two.tree().deleteConflictCopiesMatchingVersion(9, one.write("a", "else").collect());
+    two.tree().deleteConflictCopiesContainedInVersion(6, withIt);
+    two.tree().deleteConflictCopiesContainedInVersion(9, one.write("a", "else").collect());
     assertThat(describeConflictCopies()).hasSize(1);
 
-    assertThat(two.tree().deleteConflictCopiesMatchingVersion(10, withIt)).isTrue();
+    assertThat(two.tree().deleteConflictCopiesContainedInVersion(10, withIt)).isTrue();
     assertThat(describeConflictCopies()).isEmpty();
     assertThat(two.tree().conflictDirectories()).isEmpty();
   }
@@ -104,10 +106,10 @@ class DisplacedTest {
     try (OutputStream writer =
         Files.newOutputStream(two.etc.resolve("a"), StandardOpenOption.APPEND)) {
       two.applyVersion(8, one.write("a", "2").collect(), one);
-      assertThat(two.tree().deleteConflictCopiesMatchingVersion(7, first)).isFalse();
+      assertThat(two.tree().deleteConflictCopiesContainedInVersion(7, first)).isFalse();
       writer.write('!');
     }
-    assertThat(two.tree().deleteConflictCopiesMatchingVersion(7, first)).isTrue();
+    assertThat(two.tree().deleteConflictCopiesContainedInVersion(7, first)).isTrue();
     assertThat(describeConflictCopies()).containsExactly("a BEING_WRITTEN 1!");
   }
 
@@ -175,13 +177,14 @@ class DisplacedTest {
   @Test
   void conflictCopiesMadeByOlderSsyncdReleaseAreNotReported() throws Exception {
     two.write(".ssyncd/aside/5/a", "old");
-    assertThat(two.open(DiskWriteObserver.NONE).listOverwrittenLocalEdits()).isEmpty();
+    assertThat(two.open(BeforeDiskWriteHook.NONE).listOverwrittenLocalEdits()).isEmpty();
     assertThat(two.tree().conflictDirectories()).hasSize(1);
   }
 
   @Test
   void rollbackSavesUndoneEditsAsConflictCopiesAndKeepsUnrelatedEdits() throws Exception {
-    two.tree().markPublished(8, two.write("a", "bad").write("new", "bad").collect());
+    two.tree()
+        .markPublishedVersionAsInstalled(8, two.write("a", "bad").write("new", "bad").collect());
     two.write("b", "pending");
     two.tree().stageAndCheckVersion(7, first);
     two.tree().installVersion(7, first, Cause.ROLLED_BACK, true);
@@ -235,7 +238,7 @@ class DisplacedTest {
     Manifest next = one.write("d", "1").collect();
     applyVersionAndCrashAt("rename b", next);
 
-    two.open(DiskWriteObserver.NONE).scan(ScanDepth.ALL_FILES);
+    two.open(BeforeDiskWriteHook.NONE).scan(ScanDepth.ALL_FILES);
     assertThat(two.names()).containsExactly("a", "b", "c", "d");
     assertThat(describeConflictCopies())
         .containsExactly("a EMPTIED deleted", "b EMPTIED deleted", "c EMPTIED foreign");
@@ -244,7 +247,7 @@ class DisplacedTest {
   @Test
   void filesLeftByInterruptedInstallAreNotTreatedAsLocalEdits() throws Exception {
     applyVersionAndCrashAt("rename b", one.write("a", "2").write("b", "2").collect());
-    two.open(DiskWriteObserver.NONE).installVersionMergingLocalEdits(7, first);
+    two.open(BeforeDiskWriteHook.NONE).installVersionMergingLocalEdits(7, first);
     assertThat(two.read("a")).isEqualTo("1");
     assertThat(describeConflictCopies()).isEmpty();
   }
@@ -287,9 +290,10 @@ class DisplacedTest {
   @Test
   void serviceIsNotReloadedIfNewVersionPlusLocalEditsFailCheck() throws Exception {
     configureCheckAndReload();
-    two.open(DiskWriteObserver.NONE);
+    two.open(BeforeDiskWriteHook.NONE);
     two.write("b", "2").applyVersion(8, one.write("a", "2").collect(), one);
-    assertThatThrownBy(two.tree()::runReloadCommand).isInstanceOf(EditsRefusedException.class);
+    assertThatThrownBy(two.tree()::runReloadCommand)
+        .isInstanceOf(LocalEditsBlockReloadException.class);
     assertThat(dir.resolve("reloaded")).doesNotExist();
   }
 
@@ -297,7 +301,8 @@ class DisplacedTest {
   void checkCommandRunsAgainForEditMadeDuringItsPreviousRun() throws Exception {
     configureCheckAndReload();
     two.write("a", "2").open(editAfterEachCheck("b", () -> "2"));
-    assertThatThrownBy(two.tree()::runReloadCommand).isInstanceOf(EditsRefusedException.class);
+    assertThatThrownBy(two.tree()::runReloadCommand)
+        .isInstanceOf(LocalEditsBlockReloadException.class);
     assertThat(dir.resolve("reloaded")).doesNotExist();
   }
 
@@ -315,7 +320,7 @@ class DisplacedTest {
    * Returns an observer that edits the file after each successful check. It detects the end of a
    * check by the deletion of staging directory 0.
    */
-  private DiskWriteObserver editAfterEachCheck(String path, Supplier<String> text) {
+  private BeforeDiskWriteHook editAfterEachCheck(String path, Supplier<String> text) {
     return diskOperation -> {
       try {
         if (diskOperation.equals("delete 0")) {

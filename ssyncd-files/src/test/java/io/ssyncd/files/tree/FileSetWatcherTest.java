@@ -79,7 +79,7 @@ class FileSetWatcherTest {
   @Test
   void fileChangeNotifiesListenerAndSchedulesScanAfterQuietPeriod() throws Exception {
     CountDownLatch woken = new CountDownLatch(1);
-    watch.startNotifyingOfFileChanges(woken::countDown);
+    watch.startFileChangeListenerThread(woken::countDown);
     assertThat(watch.millisUntilScanDue()).isGreaterThan(50_000);
     Files.createFile(dir.resolve("a"));
     assertThat(woken.await(30, TimeUnit.SECONDS)).isTrue();
@@ -116,16 +116,16 @@ class FileSetWatcherTest {
   @Test
   void publishingWaitsForChangesToSettleEvenAfterPeriodicScan() throws Exception {
     advanceClock(Duration.ofSeconds(60).minus(SETTLE.dividedBy(2)));
-    assertThat(watch.isReadyToPublish()).isTrue();
+    assertThat(watch.haveEditsSettledOrMaxDelayExpired()).isTrue();
     Files.createFile(dir.resolve("a"));
     awaitChange();
     advanceClock(SETTLE.dividedBy(2));
     assertThat(watch.isScanDue()).isTrue();
     watch.onScanStart();
     watch.onScanEnd(true);
-    assertThat(watch.isReadyToPublish()).isFalse();
+    assertThat(watch.haveEditsSettledOrMaxDelayExpired()).isFalse();
     advanceClock(SETTLE.dividedBy(2));
-    assertThat(watch.isReadyToPublish()).isTrue();
+    assertThat(watch.haveEditsSettledOrMaxDelayExpired()).isTrue();
   }
 
   /**

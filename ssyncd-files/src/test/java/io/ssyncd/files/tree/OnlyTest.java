@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.testkit.ExternalCommand;
 import java.io.RandomAccessFile;
@@ -45,7 +45,7 @@ class OnlyTest {
     two.write("b.cfg", "1").write("other/a.cfg", "1").link("out", "/etc/passwd");
     try (RandomAccessFile large =
         new RandomAccessFile(two.etc.resolve("other/large").toFile(), "rw")) {
-      large.setLength(FileSetContentRules.MAX_TOTAL_BYTES + 1);
+      large.setLength(FileSetContentValidator.MAX_TOTAL_BYTES + 1);
 
       assertThat(two.collect().byPath())
           .containsOnlyKeys("a.cfg", "x.map", "certs", "certs/deep", "certs/deep/k");
@@ -64,7 +64,7 @@ class OnlyTest {
     Manifest unrestricted = one.write("new", "theirs").collect();
 
     two.applyVersion(7, unrestricted, one);
-    Manifest selected = two.tree().prepareForPublishing(unrestricted, false);
+    Manifest selected = two.tree().storeAndCheckFilesToPublish(unrestricted, false);
     two.applyVersion(8, selected, two);
 
     assertThat(selected.byPath()).containsOnlyKeys("a.cfg");

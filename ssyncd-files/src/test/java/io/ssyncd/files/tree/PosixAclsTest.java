@@ -84,7 +84,7 @@ class PosixAclsTest {
     assertThat(one.collect().byPath()).containsOnlyKeys("a.cfg");
     assertThat(one.tree().pathsOmittedFromLastPublish())
         .containsExactly(new UnpublishablePath("shop.key", Cause.ACL));
-    assertThatThrownBy(() -> two.tree().prepareForPublishing(one.etc, Manifest.EMPTY, false))
+    assertThatThrownBy(() -> two.tree().storeAndCheckFilesToPublish(one.etc, Manifest.EMPTY, false))
         .isInstanceOfSatisfying(
             FileSetRefusedException.class,
             e -> assertThat(e.reason()).isEqualTo(FileSetRefusedException.RefusalReason.UNSAFE))
@@ -98,7 +98,7 @@ class PosixAclsTest {
   @Test
   void doesNotPublishChangesInDirectoryWithAcl() throws Exception {
     Manifest first = one.write("keys/old", "1").collect();
-    one.tree().markPublished(7, first);
+    one.tree().markPublishedVersionAsInstalled(7, first);
     setAcl(one.etc.resolve("keys"), 0700, 5);
     one.write("keys/new", "secret");
 

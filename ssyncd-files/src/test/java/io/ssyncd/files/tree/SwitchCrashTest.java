@@ -27,7 +27,7 @@ class SwitchCrashTest {
     private static final long serialVersionUID = 1;
   }
 
-  private DiskWriteObserver crashingObserver(int step) {
+  private BeforeDiskWriteHook crashingObserver(int step) {
     int[] left = {step};
     return diskOperation -> {
       lastDiskOperation = diskOperation;
@@ -59,7 +59,7 @@ class SwitchCrashTest {
   void finishesRestoringLocallyEditedFilesAfterCrash() throws Exception {
     try (TestHost one = new TestHost(dir)) {
       Manifest first = one.write("a", "1").write("b", "1").collect();
-      one.tree().markPublished(7, first);
+      one.tree().markPublishedVersionAsInstalled(7, first);
       one.write("a", "wrong").write("b", "wrong");
       DiskFileSetTree tree =
           one.open(
@@ -72,7 +72,7 @@ class SwitchCrashTest {
       assertThatThrownBy(() -> tree.installVersion(7, first, Cause.LAST_KNOWN, false))
           .isInstanceOf(Killed.class);
 
-      Manifest found = one.open(DiskWriteObserver.NONE).scan(ScanDepth.ALL_FILES);
+      Manifest found = one.open(BeforeDiskWriteHook.NONE).scan(ScanDepth.ALL_FILES);
 
       assertThat(ManifestCodec.digestIgnoringTimes(found))
           .isEqualTo(ManifestCodec.digestIgnoringTimes(first));
@@ -94,7 +94,7 @@ class SwitchCrashTest {
       two.write("own/file", "new");
       Files.delete(two.etc.resolve("unwanted"));
 
-      StagedTree.deleteAll(one.etc.resolve("dir"));
+      VersionStagingDirectory.deleteDirectoryRecursively(one.etc.resolve("dir"));
       Files.delete(one.etc.resolve("file"));
       Files.delete(one.etc.resolve("gone"));
       Files.delete(one.etc.resolve("link"));
@@ -112,16 +112,16 @@ class SwitchCrashTest {
       }
 
       String crashDescription = "killed before: " + lastDiskOperation;
-      tree = two.open(DiskWriteObserver.NONE);
+      tree = two.open(BeforeDiskWriteHook.NONE);
       Manifest found = tree.scan(ScanDepth.ALL_FILES);
       // The crash occurred before the version switch began, so apply the version again.
-      if (tree.liveVersion() == 7) {
+      if (tree.installedVersion() == 7) {
         assertThat(two.read("a")).as(crashDescription).isEqualTo("edited");
         tree.stageAndCheckVersion(8, next);
         assertThat(tree.installVersionMergingLocalEdits(8, next)).as(crashDescription).isTrue();
         found = tree.scan(ScanDepth.ALL_FILES);
       }
-      assertThat(tree.liveVersion()).as(crashDescription).isEqualTo(8);
+      assertThat(tree.installedVersion()).as(crashDescription).isEqualTo(8);
       one.write("gone", "edited").write("own/file", "new");
       Files.delete(one.etc.resolve("unwanted"));
       assertThat(ManifestCodec.digestIgnoringTimes(found))

@@ -43,7 +43,7 @@ final class TestHost implements AutoCloseable {
    * Reopens the file set as after a daemon restart, with the current settings and the given disk
    * write observer.
    */
-  DiskFileSetTree open(DiskWriteObserver steps) {
+  DiskFileSetTree open(BeforeDiskWriteHook steps) {
     close();
     tree = new DiskFileSetTree(set(), blobs, steps, System::nanoTime);
     return tree;
@@ -74,7 +74,7 @@ final class TestHost implements AutoCloseable {
   }
 
   Manifest collect() throws Exception {
-    return tree().prepareForPublishing(Manifest.EMPTY, false);
+    return tree().storeAndCheckFilesToPublish(Manifest.EMPTY, false);
   }
 
   void fetch(Manifest next, TestHost from) throws IOException {

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.files.EditsRefusedException;
-import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.LocalEditsBlockReloadException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.files.OverwrittenLocalEdit.Cause;
@@ -68,7 +68,7 @@ class UndoneTest {
     List<String> all = new ArrayList<>();
     for (OverwrittenLocalEdit each : two.tree().listOverwrittenLocalEdits()) {
       String what =
-          each.hasCopy()
+          each.hasConflictCopy()
               ? two.read(each.conflictCopyPath())
               : each.undoneOwnerAndMode().split(" and ", -1)[0];
       all.add(each.path() + " " + each.cause() + " " + what);
@@ -85,16 +85,16 @@ class UndoneTest {
   @Test
   void reportsRolledBackChmodAndDeletionUntilTheyAreRepublished() throws Exception {
     chmod(two, "a", 0600);
-    StagedTree.deleteAll(two.etc.resolve("d"));
+    VersionStagingDirectory.deleteDirectoryRecursively(two.etc.resolve("d"));
     Manifest edited = two.collect();
-    two.tree().markPublished(8, edited);
+    two.tree().markPublishedVersionAsInstalled(8, edited);
     rollBack(8, edited);
-    two.open(DiskWriteObserver.NONE).deleteConflictCopiesMatchingVersion(9, first);
+    two.open(BeforeDiskWriteHook.NONE).deleteConflictCopiesContainedInVersion(9, first);
     assertThat(describeUndoneChanges())
         .containsExactly("a ROLLED_BACK mode 0600", "d/x ROLLED_BACK deleted");
 
     two.applyVersion(10, edited, two);
-    assertThat(two.tree().deleteConflictCopiesMatchingVersion(10, edited)).isTrue();
+    assertThat(two.tree().deleteConflictCopiesContainedInVersion(10, edited)).isTrue();
     assertThat(describeUndoneChanges()).isEmpty();
   }
 
@@ -111,7 +111,7 @@ class UndoneTest {
     assertThat(two.tree().listOverwrittenLocalEdits())
         .anyMatch(each -> each.undoneOwnerAndMode().contains("owner 54321:"));
     two.tree().dismissConflictCopies();
-    assertThat(two.open(DiskWriteObserver.NONE).listOverwrittenLocalEdits()).isEmpty();
+    assertThat(two.open(BeforeDiskWriteHook.NONE).listOverwrittenLocalEdits()).isEmpty();
   }
 
   @Test
@@ -120,7 +120,7 @@ class UndoneTest {
     Files.delete(two.write("b", "mine").etc.resolve("a"));
     Manifest next = one.collect();
     two.applyVersion(8, next, one);
-    two.tree().deleteConflictCopiesMatchingVersion(8, next);
+    two.tree().deleteConflictCopiesContainedInVersion(8, next);
     assertThat(describeUndoneChanges())
         .containsExactly("a CONFLICT deleted", "b EDITED_HERE deleted");
   }
@@ -153,7 +153,7 @@ class UndoneTest {
   @Test
   void reportsConflictWhenInstallRecreatesLocallyDeletedFile() throws Exception {
     Files.delete(one.etc.resolve("a"));
-    one.open(DiskWriteObserver.NONE).installVersion(7, first, Cause.CONFLICT, true);
+    one.open(BeforeDiskWriteHook.NONE).installVersion(7, first, Cause.CONFLICT, true);
     assertThat(one.tree().listOverwrittenLocalEdits())
         .extracting(OverwrittenLocalEdit::path)
         .containsExactly("a");
@@ -162,7 +162,7 @@ class UndoneTest {
   @Test
   void rollbackSavesPublishedAndUnpublishedEditsAsConflictCopies() throws Exception {
     Manifest edited = two.write("a", "shared").write("b", "kept").collect();
-    two.tree().markPublished(8, edited);
+    two.tree().markPublishedVersionAsInstalled(8, edited);
     two.write("a", "later");
     rollBack(8, edited);
     two.tree().saveRolledBackChangesAsConflictCopies(8, edited, first);
@@ -191,7 +191,7 @@ class UndoneTest {
           }
         });
     assertThatThrownBy(() -> two.applyVersion(8, next, one)).hasMessage("crash");
-    assertThat(two.open(DiskWriteObserver.NONE).resumeInstallAndGetLastCompleteVersion())
+    assertThat(two.open(BeforeDiskWriteHook.NONE).resumeInstallAndGetLastCompleteVersion())
         .isEqualTo(8);
     assertThat(describeUndoneChanges())
         .isEqualTo(text == null ? List.of() : List.of(path + " BEING_WRITTEN late"));
@@ -247,7 +247,7 @@ class UndoneTest {
     assumeRoot();
     two.check.add("/bin/true");
     two.reload.addAll(List.of("/usr/bin/touch", dir.resolve("reloaded").toString()));
-    two.open(DiskWriteObserver.NONE);
+    two.open(BeforeDiskWriteHook.NONE);
   }
 
   @Test
@@ -275,24 +275,25 @@ class UndoneTest {
       case "link" -> two.link("odd", "/outside");
       case "large" -> {
         try (RandomAccessFile file = new RandomAccessFile(odd.toFile(), "rw")) {
-          file.setLength(FileSetContentRules.MAX_FILE_BYTES + 1);
+          file.setLength(FileSetContentValidator.MAX_FILE_BYTES + 1);
         }
       }
       case "device" ->
           assumeTrue(
               new ProcessBuilder("mknod", odd.toString(), "c", "1", "3").start().waitFor() == 0);
       case "owner" -> Files.setAttribute(two.etc.resolve("b"), "unix:uid", 54321);
-      default -> two.write("odd/".repeat(FileSetContentRules.MAX_DEPTH + 1) + "x", "1");
+      default -> two.write("odd/".repeat(FileSetContentValidator.MAX_DEPTH + 1) + "x", "1");
     }
     Manifest next = one.write("a", "2").collect();
     two.applyVersion(8, next, one);
     if (!kind.equals("owner")) {
-      assertThatThrownBy(two.tree()::runReloadCommand).isInstanceOf(EditsRefusedException.class);
+      assertThatThrownBy(two.tree()::runReloadCommand)
+          .isInstanceOf(LocalEditsBlockReloadException.class);
       two.tree().stageAndCheckVersion(8, next);
       two.tree().installVersion(8, next, Cause.CHECK_FAILED, false);
       assertThat(two.tree().listOverwrittenLocalEdits())
           .singleElement()
-          .matches(OverwrittenLocalEdit::hasCopy);
+          .matches(OverwrittenLocalEdit::hasConflictCopy);
     }
     two.tree().runReloadCommand();
     assertThat(dir.resolve("reloaded")).exists();

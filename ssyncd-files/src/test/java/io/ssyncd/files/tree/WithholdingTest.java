@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.ssyncd.files.EditsRefusedException;
-import io.ssyncd.files.FileSetContentRules;
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalEditsBlockReloadException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.UnpublishablePath;
@@ -50,7 +50,7 @@ class WithholdingTest {
     base = other.write("shop.pem", "old").write("run/status", "0").write("a.cfg", "1").collect();
     host.applyVersion(7, base, other);
     host.close();
-    tree = new DiskFileSetTree(host.set(), host.blobs, DiskWriteObserver.NONE, clock::get);
+    tree = new DiskFileSetTree(host.set(), host.blobs, BeforeDiskWriteHook.NONE, clock::get);
     tree.scan(ScanDepth.CHANGED_FILES);
     advanceClock(SETTLE);
     tree.scan(ScanDepth.CHANGED_FILES);
@@ -107,7 +107,7 @@ class WithholdingTest {
     awaitFileTimes();
     tree.scan(ScanDepth.CHANGED_FILES);
     assertThat(tree.isUnchangedForSettleTime()).isTrue();
-    return tree.prepareLastScanForPublishing(base);
+    return tree.storeAndCheckFilesFromLastScan(base);
   }
 
   /**
@@ -166,9 +166,9 @@ class WithholdingTest {
     tree.scan(ScanDepth.CHANGED_FILES);
 
     assertThat(tree.isUnchangedForSettleTime()).isTrue();
-    assertFileContent(tree.prepareLastScanForPublishing(base), "shop.pem", "new");
-    assertFileContent(tree.prepareLastScanForPublishing(base), "run/status", "0");
-    assertFileContent(tree.prepareForPublishing(base, false), "run/status", "2");
+    assertFileContent(tree.storeAndCheckFilesFromLastScan(base), "shop.pem", "new");
+    assertFileContent(tree.storeAndCheckFilesFromLastScan(base), "run/status", "0");
+    assertFileContent(tree.storeAndCheckFilesToPublish(base, false), "run/status", "2");
     assertThat(tree.pathsOmittedFromLastPublish())
         .as("files write takes a closed file as it is")
         .isEmpty();
@@ -176,13 +176,15 @@ class WithholdingTest {
 
   @Test
   void publishesDeletionOnlyAfterQuietPeriod() throws Exception {
-    Manifest next = scanAfterMaxDelay(() -> StagedTree.deleteAll(host.etc.resolve("run")));
+    Manifest next =
+        scanAfterMaxDelay(
+            () -> VersionStagingDirectory.deleteDirectoryRecursively(host.etc.resolve("run")));
 
     assertThat(next).isEqualTo(base);
     assertThat(tree.readManifestOfLiveDirectory()).isEqualTo(base);
 
     settleAndScan();
-    assertThat(tree.prepareLastScanForPublishing(base).byPath())
+    assertThat(tree.storeAndCheckFilesFromLastScan(base).byPath())
         .containsOnlyKeys("a.cfg", "shop.pem");
   }
 
@@ -211,7 +213,7 @@ class WithholdingTest {
       advanceClock(SETTLE);
       assertThat(tree.isUnchangedForSettleTime()).isFalse();
       assertThat(tree.pathsWithheldFromPublishing()).isEmpty();
-      assertThatThrownBy(() -> tree.prepareForPublishing(base, false))
+      assertThatThrownBy(() -> tree.storeAndCheckFilesToPublish(base, false))
           .hasMessageContaining("a.cfg is still");
 
       Manifest next = scanAfterMaxDelay(() -> {});
@@ -222,7 +224,7 @@ class WithholdingTest {
           .containsExactly(new UnpublishablePath("a.cfg", Cause.OPEN));
       settleAndScan();
       assertThat(tree.isUnchangedForSettleTime()).isTrue();
-      assertThat(tree.prepareForPublishing(base, false)).isEqualTo(next);
+      assertThat(tree.storeAndCheckFilesToPublish(base, false)).isEqualTo(next);
       assertThat(tree.pathsOmittedFromLastPublish()).isEqualTo(tree.pathsWithheldFromPublishing());
     }
     advanceClock(MAX_DELAY.dividedBy(2));
@@ -236,13 +238,14 @@ class WithholdingTest {
     tree.close();
     host.settle = Duration.ofMinutes(10);
     host.check.add("/bin/true");
-    tree = new DiskFileSetTree(host.set(), host.blobs, DiskWriteObserver.NONE, clock::get);
+    tree = new DiskFileSetTree(host.set(), host.blobs, BeforeDiskWriteHook.NONE, clock::get);
     try (OutputStream log = Files.newOutputStream(host.etc.resolve("log"))) {
       log.write('l');
       tree.scan(ScanDepth.CHANGED_FILES);
       assertThatThrownBy(tree::runReloadCommand)
           .isInstanceOfSatisfying(
-              EditsRefusedException.class, e -> assertThat(e.isFileStillBeingWritten()).isTrue())
+              LocalEditsBlockReloadException.class,
+              e -> assertThat(e.isFileStillBeingWritten()).isTrue())
           .hasMessageContaining(
               UnpublishablePath.describe(List.of(new UnpublishablePath("log", Cause.OPEN))));
 
@@ -256,7 +259,7 @@ class WithholdingTest {
   @Test
   void openLogFileIsLeftUnpublishedWhenItExceedsSizeLimit() throws Exception {
     try (RandomAccessFile log = new RandomAccessFile(host.etc.resolve("log").toFile(), "rw")) {
-      log.setLength(FileSetContentRules.MAX_FILE_BYTES + 1);
+      log.setLength(FileSetContentValidator.MAX_FILE_BYTES + 1);
 
       assertThat(scanAfterMaxDelay(() -> {})).isEqualTo(base);
       assertThat(tree.pathsWithheldFromPublishing())
@@ -277,9 +280,10 @@ class WithholdingTest {
         .containsExactlyInAnyOrder(
             new UnpublishablePath("a\\x1Bb", Cause.NAME),
             new UnpublishablePath(
-                "caf\\xE9.html", FileNameEncoding.causeOfUndecodableName(Cause.NAME)),
-            new UnpublishablePath("link", FileNameEncoding.causeOfUndecodableName(Cause.TARGET)));
-    assertThatThrownBy(() -> other.tree().prepareForPublishing(host.etc, base, false))
+                "caf\\xE9.html", FileNameEncoding.causeToReportForUndecodableName(Cause.NAME)),
+            new UnpublishablePath(
+                "link", FileNameEncoding.causeToReportForUndecodableName(Cause.TARGET)));
+    assertThatThrownBy(() -> other.tree().storeAndCheckFilesToPublish(host.etc, base, false))
         .as("--from takes all or nothing")
         .hasMessageContaining("caf\\xE9.html");
   }
@@ -295,14 +299,16 @@ class WithholdingTest {
         .containsExactlyInAnyOrder(
             new UnpublishablePath("4913", Cause.RESERVED),
             new UnpublishablePath("ids/4913", Cause.RESERVED));
-    assertThat(new FileSetExcludeRules(List.of("4913")).isExcludedOnlyAsVimTempFile("ids/4913"))
+    assertThat(
+            new FileSetExcludeRules(List.of("4913"))
+                .isExcludedOnlyBecauseOfVimTestFileName("ids/4913"))
         .isFalse();
   }
 
   @Test
   void keepsFileWithInvalidNameWhenPeerDeletesItsDirectory() throws Exception {
     runShell("echo mine > \"run/$(printf 'caf\\351')\"; echo mine > \"run/$(printf 'a\\tb')\"");
-    StagedTree.deleteAll(other.etc.resolve("run"));
+    VersionStagingDirectory.deleteDirectoryRecursively(other.etc.resolve("run"));
     Manifest next = other.collect();
 
     host.fetch(next, other);
@@ -323,7 +329,7 @@ class WithholdingTest {
       lock.flush();
       host.write("shop.pem", "new");
 
-      Manifest next = tree.prepareForPublishing(base, false);
+      Manifest next = tree.storeAndCheckFilesToPublish(base, false);
 
       assertFileContent(next, "shop.pem", "new");
       assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());

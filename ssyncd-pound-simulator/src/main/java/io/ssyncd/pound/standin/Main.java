@@ -28,11 +28,11 @@ import java.util.Map;
  *   <li>{@code --moves-buffer true}: makes each session write take 0.1 to 0.2 ms, as in Pound.
  * </ul>
  *
- * <p>The process prints {@code ready PID SOCKET}, then executes {@link ControlProtocol} commands
- * until standard input ends. Input that would crash Pound's worker halts it with status 139, after
- * one line on standard error. Pound's monitor would start a new worker within 10 to 30 ms; here the
- * caller must restart the process. Other exit codes are 64 (bad arguments), 78 (bad configuration)
- * and 70 (cannot open the socket).
+ * <p>The process prints {@code ready PID SOCKET}, then executes {@link SimulatorCommandInterpreter}
+ * commands until standard input ends. Input that would crash Pound's worker halts it with status
+ * 139, after one line on standard error. Pound's monitor would start a new worker within 10 to 30
+ * ms; here the caller must restart the process. Other exit codes are 64 (bad arguments), 78 (bad
+ * configuration) and 70 (cannot open the socket).
  */
 public final class Main {
   /** The exit status that a shell reports for a process killed by SIGSEGV. */
@@ -48,7 +48,7 @@ public final class Main {
 
   /** Runs until standard input ends or the simulated Pound crashes. */
   public static void main(String[] args) throws IOException {
-    Map<String, String> options = parseOptions(args);
+    Map<String, String> options = parseCommandLineOptions(args);
     AdjustableClock clock = new AdjustableClock();
     if (options.containsKey("clock")) {
       clock.set(longOption(options, "clock", 0));
@@ -112,7 +112,7 @@ public final class Main {
             StandardCharsets.UTF_8);
     out.println("ready " + ProcessHandle.current().pid() + " " + pound.socket());
     out.flush();
-    ControlProtocol protocol = new ControlProtocol(pound, clock);
+    SimulatorCommandInterpreter protocol = new SimulatorCommandInterpreter(pound, clock);
     for (String line = in.readLine(); line != null; line = in.readLine()) {
       if (line.strip().equals("quit")) {
         out.println("ok");
@@ -124,7 +124,7 @@ public final class Main {
     }
   }
 
-  private static Map<String, String> parseOptions(String[] args) {
+  private static Map<String, String> parseCommandLineOptions(String[] args) {
     Map<String, String> options = new HashMap<>();
     for (int i = 0; i < args.length; i += 2) {
       if (!args[i].startsWith("--") || i + 1 == args.length) {

@@ -53,7 +53,7 @@ final class PoundAddressFormat {
     int from = -1;
     int length = 1;
     for (int i = 0; i < GROUPS; i++) {
-      int run = countZeroGroups(groups, i);
+      int run = countConsecutiveZeroGroups(groups, i);
       if (run > length) {
         from = i;
         length = run;
@@ -65,7 +65,7 @@ final class PoundAddressFormat {
     return joinHexGroups(groups, 0, from) + "::" + joinHexGroups(groups, from + length, GROUPS);
   }
 
-  private static int countZeroGroups(int[] groups, int from) {
+  private static int countConsecutiveZeroGroups(int[] groups, int from) {
     int i = from;
     while (i < GROUPS && groups[i] == 0) {
       i++;

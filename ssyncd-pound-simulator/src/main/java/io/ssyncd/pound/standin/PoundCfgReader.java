@@ -46,8 +46,8 @@ public final class PoundCfgReader {
 
   /** A directive's keyword, its unquoted value, and its file and line for error messages. */
   private record Directive(String keyword, String value, String sourceLocation) {
-    boolean hasKeyword(String other) {
-      return keyword.equalsIgnoreCase(other);
+    boolean hasKeyword(String expectedKeyword) {
+      return keyword.equalsIgnoreCase(expectedKeyword);
     }
 
     int intValue() throws PoundCfgException {

@@ -89,7 +89,7 @@ final class PoundSessionHashTable {
    * existed.
    */
   boolean put(SessionEntry entry) {
-    if (fixedPointLoadFactor() >= SPLIT_LOAD) {
+    if (scaledEntriesPerBucket() >= SPLIT_LOAD) {
       grow();
     }
     int bucket = bucketOf(entry.hash);
@@ -124,7 +124,7 @@ final class PoundSessionHashTable {
           before.next = e.next;
         }
         size--;
-        if (inUse > MIN_BUCKETS && fixedPointLoadFactor() <= mergeLoad) {
+        if (inUse > MIN_BUCKETS && scaledEntriesPerBucket() <= mergeLoad) {
           shrink();
         }
         return e;
@@ -151,7 +151,7 @@ final class PoundSessionHashTable {
    * Visits every entry like {@link #forEach}, but suspends the merging of buckets unless the table
    * is almost empty. The action can therefore remove many entries safely.
    */
-  void forEachWithoutShrinking(Consumer<SessionEntry> action) {
+  void forEachAllowingRemovals(Consumer<SessionEntry> action) {
     mergeLoad = 0;
     try {
       forEach(action);
@@ -160,7 +160,7 @@ final class PoundSessionHashTable {
     }
   }
 
-  private long fixedPointLoadFactor() {
+  private long scaledEntriesPerBucket() {
     return (long) size * LOAD_UNIT / inUse;
   }
 

@@ -56,7 +56,11 @@ final class SimulatedPoundWorker implements Closeable {
         };
     SimulatorSessionSocketServer server =
         new SimulatorSessionSocketServer(
-            socket, stream, handler, new ReceiveBuffer(options.simulateWriteCost()), end);
+            socket,
+            stream,
+            handler,
+            new SimulatedPoundReceiveBuffer(options.simulateWriteCost()),
+            end);
     SimulatedPoundWorker worker =
         new SimulatedPoundWorker(tables, stream, handler, server, sweeper);
     long millis = options.sweepInterval().toMillis();

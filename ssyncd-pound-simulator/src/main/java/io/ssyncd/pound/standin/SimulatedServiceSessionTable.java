@@ -199,7 +199,7 @@ final class SimulatedServiceSessionTable {
 
   private int deleteMatchingSessions(Predicate<SessionEntry> filter) {
     int before = sessions.size();
-    sessions.forEachWithoutShrinking(
+    sessions.forEachAllowingRemovals(
         entry -> {
           if (filter.test(entry) && sessions.remove(entry.key) != null) {
             onSessionDeleted(entry);

@@ -46,7 +46,7 @@ final class SimulatorSessionSocketServer implements Closeable {
   private final ServerSocketChannel server;
   private final Thread thread;
   private final ByteBuffer received = ByteBuffer.allocateDirect(READ_BYTES);
-  private final ReceiveBuffer buffer;
+  private final SimulatedPoundReceiveBuffer buffer;
   private final ReentrantLock stallLock = new ReentrantLock();
   private final Condition resumed = stallLock.newCondition();
   private boolean stalled;
@@ -62,7 +62,7 @@ final class SimulatorSessionSocketServer implements Closeable {
       Path path,
       SimulatorSessionEventStream stream,
       SimulatorRequestHandler handler,
-      ReceiveBuffer buffer,
+      SimulatedPoundReceiveBuffer buffer,
       Consumer<String> onCrash)
       throws IOException {
     this.buffer = buffer;
@@ -132,15 +132,15 @@ final class SimulatorSessionSocketServer implements Closeable {
    * Closes all connections and the socket. Returns the crash reason, or null after a clean
    * shutdown.
    */
-  private @Nullable String closeConnectionsAndSocket(@Nullable String reason) {
+  private @Nullable String closeConnectionsAndSocket(@Nullable String crashReason) {
     try {
       for (SelectionKey key : selector.keys()) {
         key.channel().close();
       }
       selector.close();
-      return reason;
+      return crashReason;
     } catch (IOException e) {
-      return reason == null ? "cannot close the connections: " + e : reason;
+      return crashReason == null ? "cannot close the connections: " + e : crashReason;
     }
   }
 

@@ -91,7 +91,7 @@ class PoundSessionHashTableTest {
   }
 
   private static void sweepSome(PoundSessionHashTable hash, Map<String, Long> map) {
-    hash.forEachWithoutShrinking(
+    hash.forEachAllowingRemovals(
         e -> {
           if (e.lastAccess % 3 == 0) {
             hash.remove(e.key);
@@ -115,7 +115,7 @@ class PoundSessionHashTableTest {
     for (int i = 0; i < 5_000; i++) {
       hash.put(new SessionEntry(bytes("key-" + i), 0, 1));
     }
-    hash.forEachWithoutShrinking(e -> hash.remove(e.key));
+    hash.forEachAllowingRemovals(e -> hash.remove(e.key));
 
     assertThat(hash.size()).isZero();
     assertThat(order(hash)).isEmpty();

@@ -17,7 +17,7 @@ import io.ssyncd.log.Role;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.client.PendingOperation;
-import io.ssyncd.log.atomix.net.PartitionFilter;
+import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import io.ssyncd.log.atomix.peers.RaftPeer;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.MemberListChange;
@@ -55,7 +55,7 @@ public final class AtomixLog implements ReplicatedLog {
 
   private final LogConfig config;
   private final AtomixTuning tuning;
-  private final PartitionFilter partitionFilter;
+  private final NetworkFaultInjector partitionFilter;
   private final LogSyncer.@Nullable FsyncTarget disk;
   private final AtomicBoolean startCalled = new AtomicBoolean();
   private volatile @Nullable LocalRaftMember localMember;
@@ -70,14 +70,14 @@ public final class AtomixLog implements ReplicatedLog {
 
   /** Creates a log with custom tuning. */
   public AtomixLog(LogConfig config, AtomixTuning tuning) {
-    this(config, tuning, PartitionFilter.ALLOW_ALL, createFsyncTargetIfEnabled(config));
+    this(config, tuning, NetworkFaultInjector.ALLOW_ALL, createFsyncTargetIfEnabled(config));
   }
 
   /** Creates a log in which a test can inject network and disk faults. */
   public AtomixLog(
       LogConfig config,
       AtomixTuning tuning,
-      PartitionFilter partitionFilter,
+      NetworkFaultInjector partitionFilter,
       LogSyncer.@Nullable FsyncTarget disk) {
     this.config = config;
     this.tuning = tuning;
@@ -142,7 +142,7 @@ public final class AtomixLog implements ReplicatedLog {
     }
     LocalRaftMember member = localMember;
     if (member == null) {
-      return failBecauseNotRunning();
+      return failedFutureBecauseLogIsNotRunning();
     }
     return member
         .proposals
@@ -154,7 +154,7 @@ public final class AtomixLog implements ReplicatedLog {
   public CompletableFuture<Long> barrier() {
     LocalRaftMember member = localMember;
     if (member == null) {
-      return failBecauseNotRunning();
+      return failedFutureBecauseLogIsNotRunning();
     }
     // Commit a no-op instead of using Atomix's linearizable query. A new Atomix leader serves
     // queries before it has applied its predecessor's entries, which violates section 8 of the Raft
@@ -190,7 +190,7 @@ public final class AtomixLog implements ReplicatedLog {
   public CompletableFuture<Void> snapshot() {
     LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return failBecauseNotRunning();
+      return failedFutureBecauseLogIsNotRunning();
     }
     return member.raftServer.takeSnapshot(
         () -> {
@@ -204,7 +204,7 @@ public final class AtomixLog implements ReplicatedLog {
   public CompletableFuture<Void> transfer(String successor) {
     LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return failBecauseNotRunning();
+      return failedFutureBecauseLogIsNotRunning();
     }
     if (!member.isMember(successor)) {
       return CompletableFuture.failedFuture(
@@ -238,7 +238,7 @@ public final class AtomixLog implements ReplicatedLog {
       BiFunction<LocalRaftMember, MemberListChange, CompletableFuture<Void>> submit) {
     LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return failBecauseNotRunning();
+      return failedFutureBecauseLogIsNotRunning();
     }
     try {
       byte[] checked = changeFactory.get().encode();
@@ -359,7 +359,7 @@ public final class AtomixLog implements ReplicatedLog {
   public CompletableFuture<byte[]> ask(String other, byte[] request) {
     LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return failBecauseNotRunning();
+      return failedFutureBecauseLogIsNotRunning();
     }
     if (other.equals(config.member()) || !member.isMember(other)) {
       return CompletableFuture.failedFuture(
@@ -403,7 +403,7 @@ public final class AtomixLog implements ReplicatedLog {
     }
   }
 
-  private static <T> CompletableFuture<T> failBecauseNotRunning() {
+  private static <T> CompletableFuture<T> failedFutureBecauseLogIsNotRunning() {
     return CompletableFuture.failedFuture(
         new LogUnavailableException("the Raft log is not running"));
   }

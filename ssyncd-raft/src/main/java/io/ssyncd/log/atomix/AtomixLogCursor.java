@@ -11,7 +11,7 @@ import io.ssyncd.log.LogSlice;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.LoggedEntry;
 import io.ssyncd.log.atomix.statemachine.StateMachineService;
-import io.ssyncd.log.atomix.storage.ReaderSafeCompaction;
+import io.ssyncd.log.atomix.storage.RaftLogCompactor;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * meanwhile.
  *
  * <p>After each read, the cursor peeks at the next entry. That moves Atomix's log reader into the
- * segment that it will read next. {@link ReaderSafeCompaction} relies on this position when log
+ * segment that it will read next. {@link RaftLogCompactor} relies on this position when log
  * compaction deletes old segments.
  */
 final class AtomixLogCursor implements LogCursor {

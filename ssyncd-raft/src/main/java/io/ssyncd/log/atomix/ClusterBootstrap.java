@@ -5,8 +5,8 @@ import io.ssyncd.log.atomix.codec.LastEntry;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.peers.RaftPeerProber;
 import io.ssyncd.log.atomix.roster.ClusterStateResponse;
-import io.ssyncd.log.atomix.roster.LostLogGuard;
 import io.ssyncd.log.atomix.roster.Membership;
+import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
  *       members form a new cluster from the configuration.
  *   <li>Another member has a log and lists this member. This member adopts that member list and
  *       copies the log. If it is already a voter, it has lost its data directory and first needs
- *       responses from enough other voters, see {@link LostLogGuard}.
+ *       responses from enough other voters, see {@link VotingRestrictionAfterLogLoss}.
  * </ul>
  *
  * <p>A member that is not listed, or gets no responses, keeps polling and never forms a cluster
@@ -90,7 +90,7 @@ final class ClusterBootstrap {
    * Returns why this member cannot join its cluster yet, or null if it has joined or no peer has
    * responded.
    */
-  @Nullable String reasonNotJoinedYet() {
+  @Nullable String describeWhyClusterJoinIsPending() {
     return joined ? null : waitReason;
   }
 
@@ -109,7 +109,7 @@ final class ClusterBootstrap {
       var unused =
           transport
               .sendRequest(other, SUBJECT, NONE, RESPONSE_TIMEOUT)
-              .whenCompleteAsync((bytes, error) -> onClusterInfoResponse(other, bytes), thread);
+              .whenCompleteAsync((bytes, error) -> onClusterStateResponse(other, bytes), thread);
     }
     var unused =
         thread.schedule(
@@ -127,7 +127,7 @@ final class ClusterBootstrap {
     return others;
   }
 
-  private void onClusterInfoResponse(String respondingMember, byte @Nullable [] bytes) {
+  private void onClusterStateResponse(String respondingMember, byte @Nullable [] bytes) {
     if (joined) {
       return;
     }
@@ -160,7 +160,7 @@ final class ClusterBootstrap {
   }
 
   private void joinExistingCluster(ClusterStateResponse newestInfo) {
-    membership.replaceIfNewer(newestInfo.memberList());
+    membership.replaceMemberListIfNewer(newestInfo.memberList());
     String self = config.member();
     if (!newestInfo.configuration().memberTypes().containsKey(self)) {
       waitReason = self + " is not a member of this cluster yet";

@@ -5,7 +5,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Role;
-import io.ssyncd.log.atomix.base.AppliedIndex;
+import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import io.ssyncd.log.atomix.peers.RaftPeer;
@@ -31,7 +31,7 @@ final class ClusterStatus {
   private final EmbeddedRaftServer raftServer;
   private final RaftPeerProber peers;
   private final LastContactTracker lastContact;
-  private final AppliedIndex applied;
+  private final AppliedIndexTracker applied;
 
   /**
    * Creates the status reporter of the local member.
@@ -46,7 +46,7 @@ final class ClusterStatus {
       EmbeddedRaftServer raftServer,
       RaftPeerProber peers,
       LastContactTracker lastContact,
-      AppliedIndex applied) {
+      AppliedIndexTracker applied) {
     this.config = config;
     this.maxCommitAge = maxCommitAge;
     this.membership = membership;

@@ -25,20 +25,20 @@ import io.ssyncd.log.atomix.guard.CheckQuorum;
 import io.ssyncd.log.atomix.guard.CommitIndexAdvancer;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
-import io.ssyncd.log.atomix.guard.LeakedReaderCloser;
+import io.ssyncd.log.atomix.guard.LeakedLogReaderCloser;
 import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
 import io.ssyncd.log.atomix.guard.RaftStallWatchdog;
 import io.ssyncd.log.atomix.guard.SafetyEnforcingRaftProtocol;
 import io.ssyncd.log.atomix.net.Transport;
-import io.ssyncd.log.atomix.roster.LostLogGuard;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
+import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import io.ssyncd.log.atomix.server.ClusterJoiner;
-import io.ssyncd.log.atomix.server.LeadershipTakeover;
 import io.ssyncd.log.atomix.server.MemberChangeValidator;
 import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.server.RaftMessaging;
 import io.ssyncd.log.atomix.server.RaftStateReader;
+import io.ssyncd.log.atomix.server.SuccessorElectionStarter;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.IdleLogReaderAdvancer;
@@ -129,7 +129,7 @@ final class EmbeddedRaftServer {
     onViewChanged = dependencies.onViewChanged();
     ledgers = dependencies.voteAndAckFiles();
     guards = dependencies.logWriteComponents();
-    LostLogGuard lostLog = new LostLogGuard(config);
+    VotingRestrictionAfterLogLoss lostLog = new VotingRestrictionAfterLogLoss(config);
     SafetyEnforcingRaftProtocol protocol =
         new SafetyEnforcingRaftProtocol(
             new RaftServerCommunicator(
@@ -204,7 +204,7 @@ final class EmbeddedRaftServer {
             context,
             () -> started && !joinState.hasJoined(),
             snapshots::lastLocallyTakenSnapshotIndex);
-    LeakedReaderCloser readers = new LeakedReaderCloser(context);
+    LeakedLogReaderCloser readers = new LeakedLogReaderCloser(context);
     RaftStallWatchdog liveness =
         new RaftStallWatchdog(
             context,
@@ -233,10 +233,10 @@ final class EmbeddedRaftServer {
             .add("update the log readers", readers::closeReplacedLogReaders)
             .add(
                 "advance the leader's log reader",
-                () -> IdleLogReaderAdvancer.advanceTowardsLogEnd(context))
-            .add("take snapshots", snapshots::finalizeOrStartSnapshotIfNeeded)
+                () -> IdleLogReaderAdvancer.advanceLeaderReaderTowardsLogEnd(context))
+            .add("take snapshots", snapshots::finalizeWrittenSnapshotOrStartNewIfDue)
             .add("apply membership changes", reconfiguration::advanceReconfigurationIfLeader)
-            .add("record acknowledged entries", this::storeAcknowledgedIndexIfFsyncDisabled);
+            .add("record acknowledged entries", this::storeLastIndexAsAckedIfFsyncDisabled);
   }
 
   /**
@@ -304,7 +304,7 @@ final class EmbeddedRaftServer {
     return eligibility.callOnRaftThread(() -> Optional.ofNullable(task.get()));
   }
 
-  private void storeAcknowledgedIndexIfFsyncDisabled() {
+  private void storeLastIndexAsAckedIfFsyncDisabled() {
     try {
       guards.ackRecorder().storeLastIndexAsAckedIfFsyncDisabled();
     } catch (IOException e) {
@@ -353,12 +353,13 @@ final class EmbeddedRaftServer {
   }
 
   /**
-   * Asks the current leader to step down and stands for election, see {@link LeadershipTakeover}.
+   * Asks the current leader to step down and stands for election, see {@link
+   * SuccessorElectionStarter}.
    */
   CompletableFuture<Void> takeOverLeadership() {
     takeoverRequestedNanos = System.nanoTime();
     return context.getCluster().getMember().getType() == RaftMember.Type.ACTIVE
-        ? new LeadershipTakeover(context).becomeLeader()
+        ? new SuccessorElectionStarter(context).becomeLeader()
         : CompletableFuture.failedFuture(
             new IllegalStateException("this member is not a voter yet"));
   }
@@ -389,11 +390,12 @@ final class EmbeddedRaftServer {
         () ->
             closeFiles(
                 shutdown
-                    .runStep("the periodic tasks", this::stopPeriodicTasks)
-                    .runStep("the Raft role", () -> context.transition(RaftServer.Role.INACTIVE))),
+                    .runStepAndSaveAnyFailure("the periodic tasks", this::stopPeriodicTasks)
+                    .runStepAndSaveAnyFailure(
+                        "the Raft role", () -> context.transition(RaftServer.Role.INACTIVE))),
         timeout);
     shutdown
-        .runStep("the cluster view", () -> onViewChanged.accept(view))
+        .runStepAndSaveAnyFailure("the cluster view", () -> onViewChanged.accept(view))
         .logAndReturnFirstFailure();
   }
 
@@ -406,7 +408,7 @@ final class EmbeddedRaftServer {
 
   private void shutDownOnRaftThread(
       ShutdownSequence shutdown, Runnable closeTask, Duration timeout) {
-    shutdown.runStep(
+    shutdown.runStepAndSaveAnyFailure(
         "the Raft thread",
         () -> {
           try {
@@ -433,8 +435,8 @@ final class EmbeddedRaftServer {
   private void closeFiles(ShutdownSequence shutdown) {
     closed = true;
     shutdown
-        .runStep("the Raft membership", context.getCluster()::close)
-        .runStep("the Raft files", context::close)
-        .runStep("the log segment preallocator", guards.preallocator()::close);
+        .runStepAndSaveAnyFailure("the Raft membership", context.getCluster()::close)
+        .runStepAndSaveAnyFailure("the Raft files", context::close)
+        .runStepAndSaveAnyFailure("the log segment preallocator", guards.preallocator()::close);
   }
 }

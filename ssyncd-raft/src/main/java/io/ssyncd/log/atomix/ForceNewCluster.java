@@ -9,8 +9,8 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
-import io.ssyncd.log.atomix.roster.LostLogGuard;
 import io.ssyncd.log.atomix.roster.MemberList;
+import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import io.ssyncd.log.atomix.storage.RaftConfigurationFile;
 import java.io.UncheckedIOException;
 import java.time.Instant;
@@ -72,9 +72,13 @@ final class ForceNewCluster {
           serializer.encode(
               new Configuration(
                   index, raft.term(), now.toEpochMilli(), new ArrayList<>(List.of(voter))));
-      RaftConfigurationFile.overwriteFileAndBackup(config.directory(), singleMemberConfiguration);
+      RaftConfigurationFile.overwriteMembershipFileAndItsBackup(
+          config.directory(), singleMemberConfiguration);
       ChecksummedFile catchUpFile =
-          new ChecksummedFile(config.directory(), LostLogGuard.FILE, LostLogGuard.MAX_BYTES);
+          new ChecksummedFile(
+              config.directory(),
+              VotingRestrictionAfterLogLoss.FILE,
+              VotingRestrictionAfterLogLoss.MAX_BYTES);
       boolean wasVoter =
           raft.members().stream()
               .anyMatch(

@@ -30,7 +30,7 @@ public final class Introduce {
     byte[] response =
         JoinConnection.sendJoinRequest(request.name(), from, to, key, request.encode());
     try {
-      return Introduced.decode(response);
+      return Introduced.decodeJoinResponse(response);
     } catch (IllegalArgumentException e) {
       throw new IOException("the join request got an invalid response: " + e.getMessage(), e);
     }

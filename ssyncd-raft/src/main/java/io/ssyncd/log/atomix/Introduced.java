@@ -74,7 +74,7 @@ public record Introduced(
    *
    * @throws IllegalArgumentException if the bytes are malformed
    */
-  static Introduced decode(byte[] bytes) {
+  static Introduced decodeJoinResponse(byte[] bytes) {
     FieldReader from =
         new FieldReader("the join response", bytes, MAX_BYTES).requireVersion(VERSION);
     return new Introduced(

@@ -38,7 +38,7 @@ public record Introduction(Optional<String> cluster, String name, MemberAddress 
    *
    * @throws IllegalArgumentException if the bytes are malformed
    */
-  static Introduction decode(byte[] bytes) {
+  static Introduction decodeJoinRequest(byte[] bytes) {
     FieldReader from =
         new FieldReader("the join request", bytes, MAX_BYTES).requireVersion(VERSION);
     return new Introduction(

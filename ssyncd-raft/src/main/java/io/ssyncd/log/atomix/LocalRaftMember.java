@@ -9,22 +9,22 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.StateMachine;
-import io.ssyncd.log.atomix.base.AppliedIndex;
+import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import io.ssyncd.log.atomix.base.ShutdownSequence;
-import io.ssyncd.log.atomix.client.ClientSessionRequests;
 import io.ssyncd.log.atomix.client.ProposalPipeline;
+import io.ssyncd.log.atomix.client.RaftClientRequestSender;
 import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.disk.SegmentPreallocator;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.LeaderStickiness;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.net.TransportIdentity;
-import io.ssyncd.log.atomix.peers.DirectMemberRequests;
+import io.ssyncd.log.atomix.peers.MemberToMemberRpc;
 import io.ssyncd.log.atomix.peers.RaftPeer;
 import io.ssyncd.log.atomix.peers.RaftPeerProber;
 import io.ssyncd.log.atomix.roster.MemberList;
@@ -82,9 +82,9 @@ final class LocalRaftMember {
   private volatile RaftRoleLeaderAndTerm lastView = RaftRoleLeaderAndTerm.NONE;
   private volatile Comparator<LogMember> successorRanking = LeadershipTransfer.BY_NAME;
   final ScheduledExecutorService probeThread;
-  final AppliedIndex applied;
+  final AppliedIndexTracker applied;
   final RaftPeerProber peers;
-  final DirectMemberRequests directRequests;
+  final MemberToMemberRpc directRequests;
   private final Membership membership;
   private final ClusterBootstrap clusterBootstrap;
   private final MemberChangeClient changeClient;
@@ -123,10 +123,10 @@ final class LocalRaftMember {
     listenerThread = newSingleThreadScheduler("ssyncd-events-" + config.member());
     listenerNotifier = new LogListenerNotifier(listener, listenerThread);
     leaderChangeLogger = new LeaderChangeLogger(config.member(), this::hasRecentLeaderContact);
-    applied = new AppliedIndex(proposalThread);
+    applied = new AppliedIndexTracker(proposalThread);
     membership = new Membership(config);
     peers = new RaftPeerProber(config, transport, probeThread);
-    directRequests = new DirectMemberRequests(transport);
+    directRequests = new MemberToMemberRpc(transport);
     membership.addChangeListener(this::onMembersChanged);
     onMembersChanged(membership.memberList());
     FatalErrorHandler halt = new FatalErrorHandler(this::onHalt);
@@ -144,7 +144,7 @@ final class LocalRaftMember {
         new SegmentPreallocator(config.directory(), LogFiles.PREFIX, LogFiles.MAX_ENTRY_BYTES);
     proposals =
         new ProposalPipeline(
-            new ClientSessionRequests(
+            new RaftClientRequestSender(
                 local, MemberId.from(config.member()), type, tuning.sessionTimeout()),
             proposalThread,
             () -> lastView.leader() != null,
@@ -241,7 +241,7 @@ final class LocalRaftMember {
    * ReplicatedLog#failure}.
    */
   @Nullable String connectionFailure(String member) {
-    String failure = transport.connectionFailure(member);
+    String failure = transport.reasonNotConnected(member);
     RaftPeer peer = peers.peer(member);
     LogConfig.MemberAddress address = membership.memberList().members().get(member);
     if (peer == null || address == null || !peer.isBlockedOnlyTowardsPeer()) {
@@ -271,7 +271,7 @@ final class LocalRaftMember {
     }
     String refused = transport.membershipRejectionReason();
     if (refused == null || raftServer.roleLeaderAndTerm().leader() != null) {
-      return clusterBootstrap.reasonNotJoinedYet();
+      return clusterBootstrap.describeWhyClusterJoinIsPending();
     }
     if (transport.isClusterDissolved()) {
       return refused
@@ -341,7 +341,7 @@ final class LocalRaftMember {
   }
 
   List<LogWarning> warnings() {
-    List<LogWarning> all = new ArrayList<>(transport.warnings());
+    List<LogWarning> all = new ArrayList<>(transport.tlsAndNetworkWarnings());
     diskSpaceMonitor.lowSpaceWarning().ifPresent(text -> all.add(new LogWarning("disk-low", text)));
     List<String> blocked = peers.membersUnableToReachThisMember();
     if (!blocked.isEmpty()) {
@@ -386,17 +386,17 @@ final class LocalRaftMember {
   private void stopComponents(String reason, Runnable stopServer) {
     Throwable unused =
         new ShutdownSequence("the Raft log of " + config.member())
-            .runStep("the pending requests", () -> proposals.close(reason))
-            .runStep("the member probes", peers::stop)
-            .runStep("the membership change client", changeClient::stop)
-            .runStep("the join procedure", clusterBootstrap::stop)
-            .runStep("the Raft server", stopServer::run)
-            .runStep("the network transport", () -> transport.stop(STOP_TIMEOUT))
-            .runStep("the probe thread", probeThread::shutdownNow)
-            .runStep("the proposal thread", proposalThread::shutdown)
-            .runStep("the disk sync thread", syncThread::shutdown)
-            .runStep("the vote and acknowledgement files", ledgers::close)
-            .runStep("the listener thread", listenerThread::shutdown)
+            .runStepAndSaveAnyFailure("the pending requests", () -> proposals.close(reason))
+            .runStepAndSaveAnyFailure("the member probes", peers::stop)
+            .runStepAndSaveAnyFailure("the membership change client", changeClient::stop)
+            .runStepAndSaveAnyFailure("the join procedure", clusterBootstrap::stop)
+            .runStepAndSaveAnyFailure("the Raft server", stopServer::run)
+            .runStepAndSaveAnyFailure("the network transport", () -> transport.stop(STOP_TIMEOUT))
+            .runStepAndSaveAnyFailure("the probe thread", probeThread::shutdownNow)
+            .runStepAndSaveAnyFailure("the proposal thread", proposalThread::shutdown)
+            .runStepAndSaveAnyFailure("the disk sync thread", syncThread::shutdown)
+            .runStepAndSaveAnyFailure("the vote and acknowledgement files", ledgers::close)
+            .runStepAndSaveAnyFailure("the listener thread", listenerThread::shutdown)
             .logAndReturnFirstFailure();
     log.info("{} stopped: {}.", config.member(), reason);
   }

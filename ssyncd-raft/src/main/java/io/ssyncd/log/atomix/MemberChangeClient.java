@@ -191,7 +191,8 @@ final class MemberChangeClient {
       MemberListChange change, boolean force) {
     return member
         .raftServer
-        .callOnRaftThread(() -> member.raftServer.changeValidator().findRejection(change, force))
+        .callOnRaftThread(
+            () -> member.raftServer.changeValidator().findReasonToRejectChange(change, force))
         .thenCompose(
             rejection -> {
               if (rejection.isPresent()) {

@@ -74,10 +74,12 @@ final class PairModeJoinHandler implements JoinService {
   public CompletableFuture<byte[]> handleJoinRequest(
       String name, InetSocketAddress localAddress, byte[] request) {
     return CompletableFuture.completedFuture(
-        decideJoinResponse(Introduction.decode(request), localAddress.getAddress()).encode());
+        validateJoinRequestAndBuildResponse(
+                Introduction.decodeJoinRequest(request), localAddress.getAddress())
+            .encode());
   }
 
-  private synchronized Introduced decideJoinResponse(
+  private synchronized Introduced validateJoinRequestAndBuildResponse(
       Introduction joinRequest, InetAddress localAddress) {
     if (!ADDRESS.matcher(joinRequest.address().host()).matches()
         || isWildcardAddress(joinRequest.address())) {
@@ -152,13 +154,13 @@ final class PairModeJoinHandler implements JoinService {
         name,
         address.text());
     var unused =
-        replaceWildcardAddress(localAddress)
+        replaceOwnWildcardAddressInMemberList(localAddress)
             .thenCompose(
                 done -> proposeChange.apply(new MemberListChange.AddOrUpdate(name, address)))
-            .whenComplete((done, error) -> onAddCompleted(name, error));
+            .whenComplete((done, error) -> onAddingFirstPeerCompleted(name, error));
   }
 
-  private synchronized void onAddCompleted(String name, @Nullable Throwable error) {
+  private synchronized void onAddingFirstPeerCompleted(String name, @Nullable Throwable error) {
     addInProgress = false;
     if (error == null) {
       try {
@@ -179,7 +181,7 @@ final class PairModeJoinHandler implements JoinService {
    * Replaces this member's wildcard address in the member list with a concrete address, so that
    * other members can connect to it.
    */
-  private CompletableFuture<Void> replaceWildcardAddress(InetAddress localAddress) {
+  private CompletableFuture<Void> replaceOwnWildcardAddressInMemberList(InetAddress localAddress) {
     MemberAddress ownAddress = membership.memberList().members().get(config.member());
     if (ownAddress == null || !isWildcardAddress(ownAddress)) {
       return CompletableFuture.completedFuture(null);

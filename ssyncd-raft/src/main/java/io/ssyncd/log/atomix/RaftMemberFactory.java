@@ -9,7 +9,7 @@ import io.ssyncd.log.SharedKey;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
-import io.ssyncd.log.atomix.net.PartitionFilter;
+import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.net.TransportIdentity;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
@@ -33,7 +33,7 @@ final class RaftMemberFactory {
 
   private final LogConfig config;
   private final AtomixTuning tuning;
-  private final PartitionFilter partitionFilter;
+  private final NetworkFaultInjector partitionFilter;
   private final LogSyncer.@Nullable FsyncTarget disk;
 
   /**
@@ -44,7 +44,7 @@ final class RaftMemberFactory {
   RaftMemberFactory(
       LogConfig config,
       AtomixTuning tuning,
-      PartitionFilter partitionFilter,
+      NetworkFaultInjector partitionFilter,
       LogSyncer.@Nullable FsyncTarget disk) {
     this.config = config;
     this.tuning = tuning;

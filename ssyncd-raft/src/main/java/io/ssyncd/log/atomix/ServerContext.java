@@ -20,7 +20,7 @@ import io.ssyncd.log.atomix.disk.VoteLedger;
 import io.ssyncd.log.atomix.storage.ChecksummedRaftConfigurationStore;
 import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
-import io.ssyncd.log.atomix.storage.IndexedRaftLog;
+import io.ssyncd.log.atomix.storage.FastSeekingRaftLog;
 import io.ssyncd.log.atomix.storage.SnapshotTaker;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -51,7 +51,7 @@ public final class ServerContext extends RaftContext {
 
   private final VoteLedger votes;
   private final FatalErrorHandler halt;
-  private final @Nullable IndexedRaftLog log;
+  private final @Nullable FastSeekingRaftLog log;
   private final @Nullable DurabilityTrackingLogWriter writer;
   private final @Nullable CrashSafeSnapshotStore snapshots;
   private final @Nullable ChecksummedRaftConfigurationStore members;
@@ -70,7 +70,7 @@ public final class ServerContext extends RaftContext {
     super(name, self, membership, protocol, storage, types, threads, true);
     this.votes = votes;
     this.halt = guards.fatalErrorHandler();
-    this.log = new IndexedRaftLog(super.getLog());
+    this.log = new FastSeekingRaftLog(super.getLog());
     try {
       this.writer =
           new DurabilityTrackingLogWriter(

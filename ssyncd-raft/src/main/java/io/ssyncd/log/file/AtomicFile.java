@@ -86,8 +86,8 @@ public final class AtomicFile {
    *
    * @param permissions such as {@code rw-r--r--}; the umask applies
    */
-  public static void replaceWithMode(Path file, Path temporary, byte[] content, String permissions)
-      throws IOException {
+  public static void replaceWithPermissions(
+      Path file, Path temporary, byte[] content, String permissions) throws IOException {
     Files.createFile(
         temporary,
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions)));

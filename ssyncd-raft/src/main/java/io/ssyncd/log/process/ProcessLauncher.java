@@ -25,7 +25,7 @@ public final class ProcessLauncher {
   }
 
   /** Runs the program in {@code /}, so that it does not keep another file system busy. */
-  public ProcessLauncher runInRootDirectory() {
+  public ProcessLauncher useRootAsWorkingDirectory() {
     builder.directory(new File("/"));
     return this;
   }
@@ -82,10 +82,10 @@ public final class ProcessLauncher {
 
   /**
    * Makes {@link ChildProcess#tryKillWithTrackedDescendants} also kill every process that the
-   * program starts. This changes the environment as {@link ProcessTracker#addTrackingVariableTo}
-   * describes.
+   * program starts. This changes the environment as {@link
+   * ProcessTracker#addDescendantMarkerToEnvironment} describes.
    */
-  public ProcessLauncher trackDescendants() {
+  public ProcessLauncher trackDescendantsForLaterKill() {
     trackDescendants = true;
     return this;
   }
@@ -99,7 +99,7 @@ public final class ProcessLauncher {
       return new ChildProcess(builder.start(), null);
     }
     ProcessTracker tracker = new ProcessTracker();
-    tracker.addTrackingVariableTo(builder.environment());
+    tracker.addDescendantMarkerToEnvironment(builder.environment());
     return new ChildProcess(builder.start(), tracker);
   }
 }

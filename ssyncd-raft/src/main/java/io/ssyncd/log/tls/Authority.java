@@ -60,9 +60,9 @@ public final class Authority {
    * @throws IOException if a CA file already exists or the CA cannot be created
    */
   public static Authority create(Path directory, String cluster) throws IOException {
-    requireAbsent(directory.resolve(CERTIFICATE), directory.resolve(KEY));
+    requireFilesDoNotExist(directory.resolve(CERTIFICATE), directory.resolve(KEY));
     CertificateAndKey generated =
-        generateInTempStore(
+        generateCertificateAndKeyWithKeytool(
             ALIAS,
             null,
             "-alias",
@@ -142,7 +142,7 @@ public final class Authority {
       throws IOException {
     String name = member + ".crt";
     String keyName = member + ".key";
-    requireAbsent(directory.resolve(name), directory.resolve(keyName));
+    requireFilesDoNotExist(directory.resolve(name), directory.resolve(keyName));
     long maxDays = ChronoUnit.DAYS.between(Instant.now(), certificate.getNotAfter().toInstant());
     if (validityDays < 1 || validityDays > maxDays) {
       throw new IOException(
@@ -153,7 +153,7 @@ public final class Authority {
               + " days.");
     }
     CertificateAndKey generated =
-        generateInTempStore(
+        generateCertificateAndKeyWithKeytool(
             MEMBER,
             this,
             "-alias",
@@ -183,7 +183,7 @@ public final class Authority {
    * Runs keytool to generate a key and certificate in a temporary key store, which is deleted
    * afterwards.
    */
-  private static CertificateAndKey generateInTempStore(
+  private static CertificateAndKey generateCertificateAndKeyWithKeytool(
       String alias, @org.jspecify.annotations.Nullable Authority signer, String... keytoolArguments)
       throws IOException {
     Path directory = Files.createTempDirectory("ssyncd-tls");
@@ -229,12 +229,12 @@ public final class Authority {
           directory,
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
-    createFileWithMode(
+    createFileWithPermissions(
         directory.resolve(keyFileName),
         PRIVATE_MODE,
         Pem.encode("PRIVATE KEY", generated.key.getEncoded()));
     try {
-      createFileWithMode(
+      createFileWithPermissions(
           directory.resolve(certificateFileName),
           PUBLIC_MODE,
           Pem.encode("CERTIFICATE", generated.certificate.getEncoded()));
@@ -243,7 +243,8 @@ public final class Authority {
     }
   }
 
-  private static void createFileWithMode(Path file, String mode, String text) throws IOException {
+  private static void createFileWithPermissions(Path file, String mode, String text)
+      throws IOException {
     var permissions = PosixFilePermissions.fromString(mode);
     try (var channel =
         Files.newByteChannel(
@@ -259,7 +260,7 @@ public final class Authority {
     Files.setPosixFilePermissions(file, permissions);
   }
 
-  private static void requireAbsent(Path... files) throws IOException {
+  private static void requireFilesDoNotExist(Path... files) throws IOException {
     for (Path file : files) {
       if (Files.exists(file)) {
         throw alreadyExistsException(file);

@@ -41,8 +41,8 @@ public final class FarmNameValidator {
    * Returns a future that fails with {@link UnknownFarmException} if the operation names an unknown
    * farm. A read barrier first rules out a stale local replica.
    */
-  public CompletableFuture<Void> validate(Operation operation) {
-    Feed farm = targetFarm(operation);
+  public CompletableFuture<Void> failIfOperationNamesUnknownFarm(Operation operation) {
+    Feed farm = farmNamedInOperation(operation);
     if (farm == null || witness || knownFarms().contains(farm)) {
       return CompletableFuture.completedFuture(null);
     }
@@ -56,7 +56,7 @@ public final class FarmNameValidator {
             });
   }
 
-  private static @Nullable Feed targetFarm(Operation operation) {
+  private static @Nullable Feed farmNamedInOperation(Operation operation) {
     if (operation instanceof Operation.StopFeed stop) {
       return stop.feed().kind().isProxy() ? stop.feed() : null;
     }

@@ -19,13 +19,13 @@ public final class OperatorCommands {
   private final NodeConfig config;
   private final FarmNameValidator farms;
   private final OperatorCommandExecutor commands;
-  private final LocalClearApplier clears;
+  private final LocalClearCommandExecutor clears;
 
   public OperatorCommands(
       NodeConfig config,
       FarmNameValidator farms,
       OperatorCommandExecutor commands,
-      LocalClearApplier clears) {
+      LocalClearCommandExecutor clears) {
     this.config = config;
     this.farms = farms;
     this.commands = commands;
@@ -36,7 +36,9 @@ public final class OperatorCommands {
    * Validates an operator's command and commits it to the Raft log; see {@link SyncNode#execute}.
    */
   public CompletableFuture<Void> execute(Entry.Operation operation) {
-    return farms.validate(operation).thenCompose(checked -> commands.execute(operation));
+    return farms
+        .failIfOperationNamesUnknownFarm(operation)
+        .thenCompose(checked -> commands.execute(operation));
   }
 
   /**
@@ -50,6 +52,6 @@ public final class OperatorCommands {
               "This member has not caught up with the cluster since it started. Retry shortly."));
     }
     return execute(new Entry.Operation.Clear(kind, scope))
-        .thenCompose(applied -> clears.recordCountsRemovedByLatestClear());
+        .thenCompose(applied -> clears.removedRecordCountsOfLatestClear());
   }
 }

@@ -103,10 +103,10 @@ public final class PurgeCoordinator {
       // Commit the time of the purge first. That time stops leftover local copies of the records
       // from being replicated again. If the deletions came first and the purge then failed, a retry
       // would find no matching records and would never store the time.
-      commitPurgeTimeForEachFarmOrTable(found);
+      commitPurgeWatermarkForEachFarmOrTable(found);
       long end = commitDeletionsAndForceNewLogSegment(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
-      return awaitCompaction(counts, end);
+      return awaitLogCompactionOnReachableMembers(counts, end);
     } finally {
       busy.set(false);
     }
@@ -136,7 +136,8 @@ public final class PurgeCoordinator {
    * the purged records that remain in Pound or the kernel are older than this time, and so are not
    * replicated again, even after a restart.
    */
-  private void commitPurgeTimeForEachFarmOrTable(SortedMap<Scope, List<Mutation>> deletionsByScope)
+  private void commitPurgeWatermarkForEachFarmOrTable(
+      SortedMap<Scope, List<Mutation>> deletionsByScope)
       throws LogUnavailableException, InterruptedException {
     for (Scope scope : deletionsByScope.keySet()) {
       ClearOrPurgeWatermark.ClearOrPurgeTarget target =
@@ -174,28 +175,28 @@ public final class PurgeCoordinator {
     }
     long steps = raft.fileBytes() / PADDING_BYTES + EXTRA_PADDING_ENTRIES;
     for (long i = 1; i < steps; i++) {
-      commitPaddingEntry(step);
+      commitPaddingToFillLogSegment(step);
     }
     return commitEndOfPurgeEntry(step);
   }
 
   private void commitDeletes(BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
-    commitEntryAndResetBatch(batch, batch.encodePurge(0, /* last= */ false));
+    commitPurgeEntryAndClearBatch(batch, batch.encodePurge(0, /* last= */ false));
   }
 
-  private void commitPaddingEntry(BatchBuilder batch)
+  private void commitPaddingToFillLogSegment(BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
-    commitEntryAndResetBatch(batch, batch.encodePurge(PADDING_BYTES, /* last= */ false));
+    commitPurgeEntryAndClearBatch(batch, batch.encodePurge(PADDING_BYTES, /* last= */ false));
   }
 
   /** Commits the entry that ends the purge, and returns its index. */
   private long commitEndOfPurgeEntry(BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
-    return commitEntryAndResetBatch(batch, batch.encodePurge(PADDING_BYTES, /* last= */ true));
+    return commitPurgeEntryAndClearBatch(batch, batch.encodePurge(PADDING_BYTES, /* last= */ true));
   }
 
-  private long commitEntryAndResetBatch(BatchBuilder batch, byte[] entry)
+  private long commitPurgeEntryAndClearBatch(BatchBuilder batch, byte[] entry)
       throws LogUnavailableException, InterruptedException {
     batch.clear();
     return proposer.commit(entry, COMMIT_TIMEOUT).index();
@@ -205,7 +206,7 @@ public final class PurgeCoordinator {
    * Waits, with a timeout, until every reachable member reports that the purged records are gone
    * from its disk.
    */
-  private PurgeReport awaitCompaction(
+  private PurgeReport awaitLogCompactionOnReachableMembers(
       SortedMap<Scope, Integer> purgedRecordCounts, long finalPurgeIndex)
       throws InterruptedException {
     long until = System.nanoTime() + COMPACTION_TIMEOUT.toNanos();
@@ -218,7 +219,7 @@ public final class PurgeCoordinator {
         boolean own = name.equals(self);
         long purged =
             own
-                ? compactor.lastCompactedPurgeIndex()
+                ? compactor.indexOfLastPurgeErasedFromDisk()
                 : known.statusMessage() == null ? 0 : known.statusMessage().purgedIndex();
         (purged >= finalPurgeIndex
                 ? done

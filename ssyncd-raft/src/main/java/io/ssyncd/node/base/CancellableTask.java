@@ -41,7 +41,7 @@ public final class CancellableTask<T> implements Runnable {
    * Registers a callback that runs before the future from {@link #result} completes. Call before
    * submitting the task.
    */
-  public CancellableTask<T> withCallbackBeforeCompletion(
+  public CancellableTask<T> withCallbackBeforeResultCompletes(
       BiConsumer<? super @Nullable T, ? super @Nullable Throwable> callback) {
     result = completion.whenComplete(callback);
     return this;
@@ -80,7 +80,7 @@ public final class CancellableTask<T> implements Runnable {
     return stopped && timeoutReason == null;
   }
 
-  void failAsRejected(String why) {
+  void failWithRejectedExecutionException(String why) {
     completion.completeExceptionally(new RejectedExecutionException(why));
   }
 

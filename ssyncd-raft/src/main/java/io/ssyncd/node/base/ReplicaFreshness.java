@@ -40,7 +40,7 @@ public final class ReplicaFreshness {
    * Saves the time and index to disk if the time has advanced by at least five seconds. May block
    * on disk I/O.
    */
-  public void saveIfDue() {
+  public void saveLastUpToDateTimeIfDue() {
     long current = upToDateAtMs;
     if (Math.abs(current - savedAtMs) >= SAVE_INTERVAL.toMillis()) {
       savedAtMs = current;

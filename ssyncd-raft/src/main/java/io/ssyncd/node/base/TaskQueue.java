@@ -45,7 +45,7 @@ public final class TaskQueue {
   /** Queues a task. The task fails immediately if the queue is full or closed. */
   public synchronized <T> CancellableTask<T> submit(CancellableTask<T> task) {
     if (closed) {
-      task.failAsRejected(owner + " is shutting down");
+      task.failWithRejectedExecutionException(owner + " is shutting down");
       return task;
     }
     try {
@@ -53,7 +53,8 @@ public final class TaskQueue {
       thread.execute(() -> run(task));
     } catch (RejectedExecutionException e) {
       unfinishedCount.decrementAndGet();
-      task.failAsRejected(owner + ": " + MAX_WAITING + " writes are already queued; retry later");
+      task.failWithRejectedExecutionException(
+          owner + ": " + MAX_WAITING + " writes are already queued; retry later");
     }
     return task;
   }

@@ -26,8 +26,8 @@ import org.slf4j.LoggerFactory;
  * <p>Timestamps are not corrected if the offset is smaller than the estimate's error or {@link
  * #MIN_CORRECTION}, or after the leader's clock has jumped.
  *
- * <p>Only the node thread may call {@link #update} and {@link #switchToLocalClock}. {@link
- * #leaderClockAheadOfLocalMs} is thread-safe.
+ * <p>Only the node thread may call {@link #updateClockOffsetEstimates} and {@link
+ * #switchToLocalClock}. {@link #leaderClockAheadOfLocalMs} is thread-safe.
  */
 public final class LeaderClockOffset {
   /**
@@ -103,11 +103,12 @@ public final class LeaderClockOffset {
    * Updates the estimated offsets between this host's clock and the clocks of the leader and the
    * other members. Call several times a second.
    */
-  public void update(List<ClusterMemberView.MemberInfo> members, String self) {
-    peers.update(members.stream().map(ClusterMemberView.MemberInfo::member).toList(), self);
+  public void updateClockOffsetEstimates(List<ClusterMemberView.MemberInfo> members, String self) {
+    peers.updateClusterTime(
+        members.stream().map(ClusterMemberView.MemberInfo::member).toList(), self);
     OptionalLong ours = clock.aheadOfSteadyMillis();
     if (ours.isPresent()) {
-      update(members, self, ours.getAsLong());
+      updateOffsetToLeaderClock(members, self, ours.getAsLong());
     }
   }
 
@@ -118,7 +119,7 @@ public final class LeaderClockOffset {
    *     whole update uses this one measurement, because a thread pause between two measurements
    *     would look like a clock offset.
    */
-  private void update(
+  private void updateOffsetToLeaderClock(
       List<ClusterMemberView.MemberInfo> members, String self, long wallMinusMonotonicMs) {
     for (ClusterMemberView.MemberInfo each : members) {
       MemberStatusMessage statusMessage = each.statusMessage();

@@ -51,8 +51,8 @@ public final class LeaderClockTimestampConverter {
   }
 
   /** Returns the replicated state with timestamps converted to this host's clock. */
-  public TableView localTimeView() {
-    return new LocalTimeTableView(table, clock::leaderClockAheadOfLocalMs);
+  public TableView replicatedStateInLocalTime() {
+    return new ClockAdjustedTableView(table, clock::leaderClockAheadOfLocalMs);
   }
 
   /**

@@ -41,7 +41,7 @@ final class PeerClocks {
    *     call, or its offsets could predate a step of this host's clock that this call does not
    *     detect.
    */
-  void update(List<LogMember> members, String self) {
+  void updateClusterTime(List<LogMember> members, String self) {
     OptionalLong own = clock.aheadOfSteadyMillis();
     if (own.isEmpty()) {
       return;

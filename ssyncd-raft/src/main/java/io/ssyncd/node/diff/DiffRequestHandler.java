@@ -44,9 +44,9 @@ final class DiffRequestHandler {
    */
   private static final int MAX_RESPONSE_BYTES = 192 * 1024;
 
-  private final ReplicatedStateCopyRegistry tables;
+  private final ActiveReplicaComparisons tables;
 
-  DiffRequestHandler(ReplicatedStateCopyRegistry tables) {
+  DiffRequestHandler(ActiveReplicaComparisons tables) {
     this.tables = tables;
   }
 
@@ -57,15 +57,17 @@ final class DiffRequestHandler {
    */
   byte[] handle(DiffRequest request) throws IOException {
     if (request instanceof DiffRequest.PrepareComparison) {
-      return statusResponse(tables.tryRegisterComparison(request.comparisonId()) ? OK : BUSY);
+      return encodeStatusOnlyResponse(
+          tables.registerComparisonUnlessAtLimit(request.comparisonId()) ? OK : BUSY);
     }
     if (request instanceof DiffRequest.EndComparison) {
       tables.releaseComparison(request.comparisonId());
-      return statusResponse(OK);
+      return encodeStatusOnlyResponse(OK);
     }
-    ReplicatedStateCopy table = tables.find(request.comparisonId());
+    StateCopyForComparison table = tables.find(request.comparisonId());
     if (table == null) {
-      return statusResponse(tables.isComparisonActive(request.comparisonId()) ? WAIT : GONE);
+      return encodeStatusOnlyResponse(
+          tables.isComparisonActive(request.comparisonId()) ? WAIT : GONE);
     }
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream to = new DataOutputStream(bytes)) {
@@ -81,14 +83,14 @@ final class DiffRequestHandler {
     return bytes.toByteArray();
   }
 
-  private static byte[] statusResponse(byte status) {
+  private static byte[] encodeStatusOnlyResponse(byte status) {
     return new byte[] {status};
   }
 
   private static void writeScopeDigests(
-      ReplicatedStateCopy table, int scopeOffset, DataOutputStream to) throws IOException {
+      StateCopyForComparison table, int scopeOffset, DataOutputStream to) throws IOException {
     List<Scope> scopes = table.scopes();
-    to.writeLong(table.index());
+    to.writeLong(table.logIndex());
     to.writeUTF(truncateAndAppendHash(table.leaderAndReplicationStateDescription()));
     int end = Math.min(scopes.size(), Math.max(0, scopeOffset) + 500);
     to.writeBoolean(end < scopes.size());
@@ -117,7 +119,9 @@ final class DiffRequestHandler {
   }
 
   private static void writeRecords(
-      ReplicatedStateCopy table, DiffRequest.GetBucketRecords recordsRequest, DataOutputStream to)
+      StateCopyForComparison table,
+      DiffRequest.GetBucketRecords recordsRequest,
+      DataOutputStream to)
       throws IOException {
     ScopeBuckets buckets = table.hashBuckets(recordsRequest.scope(), recordsRequest.bucketCount());
     if (recordsRequest.bucket() < 0

@@ -72,7 +72,7 @@ final class ReplicaComparison {
         throw new LogUnavailableException(
             member
                 + " is already running "
-                + ReplicatedStateCopyRegistry.MAX_COMPARISONS
+                + ActiveReplicaComparisons.MAX_COMPARISONS
                 + " comparisons. Retry later.");
       }
     }
@@ -127,7 +127,7 @@ final class ReplicaComparison {
    * Tells both members to discard the copies of the replicated state that they made for this
    * comparison.
    */
-  void releaseFrozenCopies() throws InterruptedException {
+  void tellMembersToDiscardStateCopies() throws InterruptedException {
     for (String member : List.of(first, second)) {
       try {
         byte[] unused = sender.send(member, new DiffRequest.EndComparison(request));

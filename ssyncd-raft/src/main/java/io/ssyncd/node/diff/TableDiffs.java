@@ -33,7 +33,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
   private final ReplicatedLog raft;
   private final String self;
   private final Function<byte[], ? extends CompletableFuture<?>> propose;
-  private final ReplicatedStateCopyRegistry tables;
+  private final ActiveReplicaComparisons tables;
   private final DiffRequestHandler requestHandler;
   private final ThreadPoolExecutor thread;
 
@@ -60,7 +60,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     this.raft = raft;
     this.self = self;
     this.propose = propose;
-    this.tables = new ReplicatedStateCopyRegistry(table);
+    this.tables = new ActiveReplicaComparisons(table);
     this.requestHandler = new DiffRequestHandler(tables);
     this.thread =
         new ThreadPoolExecutor(
@@ -151,14 +151,14 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
         new ReplicaComparison(request, first, second, maxRecords, this::sendRequest);
     try {
       comparison.askBothMembersToFreezeStateAtMarker();
-      commitComparisonMarkerEntry(request);
+      commitEntryThatMakesMembersCopyState(request);
       return comparison.compare();
     } finally {
-      comparison.releaseFrozenCopies();
+      comparison.tellMembersToDiscardStateCopies();
     }
   }
 
-  private void commitComparisonMarkerEntry(UUID comparisonId)
+  private void commitEntryThatMakesMembersCopyState(UUID comparisonId)
       throws LogUnavailableException, InterruptedException {
     CompletableFuture<?> mark;
     try {

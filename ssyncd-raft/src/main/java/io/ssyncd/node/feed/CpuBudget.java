@@ -33,7 +33,7 @@ final class CpuBudget {
   }
 
   /** Returns the CPU usage over the last minute as a fraction of one core. */
-  synchronized double recentUsage(long nowNanos) {
+  synchronized double lastMinuteUsageAsFractionOfCore(long nowNanos) {
     discardUsageOlderThanWindow(nowNanos);
     long sum = 0;
     for (long each : spent) {

@@ -144,7 +144,7 @@ public final class FeedReadiness {
 
   private void trackTrafficConnectionAndStandbyUptime(
       RoleAndSettings roleAndSettings, boolean connected, long nowNanos) {
-    long seen = local.source().recordChangesCausedByClients();
+    long seen = local.source().countChangesCausedByClients();
     if (seen != traffic) {
       traffic = seen;
       trafficNanos = nowNanos;
@@ -193,7 +193,7 @@ public final class FeedReadiness {
             || ranOnStandby
             || (roleAndSettings.standbySyncEnabled()
                 && (roleAndSettings.vipFollowsLeader()
-                    || roleAndSettings.marker().areProxiesExpectedToRunOnStandby()));
+                    || roleAndSettings.marker().areLocalProxiesKnownToRunOnStandby()));
     boolean startsOnPromotion = !expected;
     return startsOnPromotion && local.source().isProxyOrKernelKnownUnreachable()
         ? Readiness.unavailable(
@@ -222,7 +222,7 @@ public final class FeedReadiness {
   }
 
   private Readiness computeReadinessFromLastWrite() {
-    SinkHealth health = local.health();
+    SinkWriteHealthTracker health = local.health();
     if (health.state() == SinkState.FAILED && !local.backlog().isWriting()) {
       String reason = "the last write to Pound or the kernel failed and will be retried";
       // Report "catching up" if a host problem that has since been fixed caused all failed writes.
@@ -238,7 +238,7 @@ public final class FeedReadiness {
 
   private Readiness computeReadinessFromBacklog(
       RoleAndSettings roleAndSettings, long replicatedRecordCount, long nowNanos) {
-    SinkBacklog backlog = local.backlog();
+    UnwrittenRecordEstimator backlog = local.backlog();
     if (!roleAndSettings.caughtUp()) {
       return Readiness.catchingUp(
           "the daemon has not caught up with the Raft log since it started", 0, Duration.ZERO);

@@ -21,10 +21,14 @@ import org.jspecify.annotations.Nullable;
 public final class FeedSink {
   private final Feed feed;
   private final ExceptionCatchingEndpoint endpoint;
-  private final SinkHealth health;
-  private final SinkBacklog backlog;
+  private final SinkWriteHealthTracker health;
+  private final UnwrittenRecordEstimator backlog;
 
-  FeedSink(Feed feed, ExceptionCatchingEndpoint endpoint, SinkHealth health, SinkBacklog backlog) {
+  FeedSink(
+      Feed feed,
+      ExceptionCatchingEndpoint endpoint,
+      SinkWriteHealthTracker health,
+      UnwrittenRecordEstimator backlog) {
     this.feed = feed;
     this.endpoint = endpoint;
     this.health = health;
@@ -127,7 +131,7 @@ public final class FeedSink {
    */
   void clearPartialWriteWarningIfObsolete(TableView table, long nowNanos) {
     if (isProxyEmptyAfterRestart()) {
-      health.resetToIdleIfInState(SinkState.PARTIAL);
+      health.resetToIdleIfCurrentStateIs(SinkState.PARTIAL);
     }
     health.clearPartialStateIfFailuresAreObsolete(
         table, nowNanos, report -> endpoint.isOpenAndMatches(end -> end.sink().isOver(report)));

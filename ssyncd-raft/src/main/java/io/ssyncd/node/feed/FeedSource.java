@@ -30,16 +30,16 @@ public final class FeedSource {
 
   private final Feed feed;
   private final ExceptionCatchingEndpoint endpoint;
-  private final StandbyForwardingSwitch standby;
-  private final SinkHealth health;
+  private final LocalChangeForwardingSwitch standby;
+  private final SinkWriteHealthTracker health;
   private final long openedNanos = System.nanoTime();
   private volatile boolean ingesting;
 
   FeedSource(
       Feed feed,
       ExceptionCatchingEndpoint endpoint,
-      StandbyForwardingSwitch standby,
-      SinkHealth health) {
+      LocalChangeForwardingSwitch standby,
+      SinkWriteHealthTracker health) {
     this.feed = feed;
     this.endpoint = endpoint;
     this.standby = standby;
@@ -50,7 +50,7 @@ public final class FeedSource {
    * Starts passing local record changes to the given ingest queue. On failure, logs the error and
    * returns false.
    */
-  boolean start(Intake intake) {
+  boolean tryStartIngest(Intake intake) {
     try {
       standby.onIngestStarted();
       endpoint.requireOpen().source().start(intake);
@@ -84,10 +84,10 @@ public final class FeedSource {
 
   /**
    * Returns whether the source can report local changes while this member is a follower; see {@link
-   * SessionSource#canReportChangesOnFollower}.
+   * SessionSource#canReportLocalChangesAsFollower}.
    */
   public boolean canReportChangesOnFollower() {
-    return endpoint.isOpenAndMatches(end -> end.source().canReportChangesOnFollower());
+    return endpoint.isOpenAndMatches(end -> end.source().canReportLocalChangesAsFollower());
   }
 
   SessionSource.SourceStatus status() {
@@ -128,7 +128,7 @@ public final class FeedSource {
   }
 
   /** Returns the number of changes that clients have caused so far, or 0 if that is unknown. */
-  long recordChangesCausedByClients() {
+  long countChangesCausedByClients() {
     return endpoint.queryOrFallback(end -> end.source().traffic(), 0L);
   }
 }

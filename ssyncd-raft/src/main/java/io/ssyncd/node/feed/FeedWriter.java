@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs all blocking operations on one local Pound proxy or group of kernel tables, one at a time
- * and in the order of submission. Records the outcome of each write in {@link SinkHealth} and
- * {@link SinkBacklog}.
+ * and in the order of submission. Records the outcome of each write in {@link
+ * SinkWriteHealthTracker} and {@link UnwrittenRecordEstimator}.
  *
  * <p>Any thread may submit work. The work runs on a dedicated thread, {@code
  * ssyncd-write-KIND-NAME}.
@@ -58,8 +58,8 @@ public final class FeedWriter {
   private final Feed feed;
   private final ExceptionCatchingEndpoint endpoint;
   private final FeedSink sink;
-  private final SinkHealth health;
-  private final SinkBacklog backlog;
+  private final SinkWriteHealthTracker health;
+  private final UnwrittenRecordEstimator backlog;
   private final NodeLoop timer;
   private final Duration timeout;
   private final TaskQueue tasks;
@@ -72,8 +72,8 @@ public final class FeedWriter {
       Feed feed,
       ExceptionCatchingEndpoint endpoint,
       FeedSink sink,
-      SinkHealth health,
-      SinkBacklog backlog,
+      SinkWriteHealthTracker health,
+      UnwrittenRecordEstimator backlog,
       NodeLoop timer,
       Duration timeout) {
     this.feed = feed;
@@ -89,8 +89,8 @@ public final class FeedWriter {
 
   /**
    * Queues a write to Pound or the kernel. The write stops as soon as it is no longer permitted,
-   * for example after a loss of leadership. Its outcome is recorded in {@link SinkHealth} before
-   * any caller sees it.
+   * for example after a loss of leadership. Its outcome is recorded in {@link
+   * SinkWriteHealthTracker} before any caller sees it.
    */
   public CancellableTask<List<ScopeReport>> queueWriteToProxyOrKernel(
       WriteOrder order, WriteTrigger trigger) {
@@ -105,11 +105,11 @@ public final class FeedWriter {
       health.onPromotionWriteStarted(write);
     }
     return tasks.submit(
-        write.withCallbackBeforeCompletion(
+        write.withCallbackBeforeResultCompletes(
             (reports, error) -> {
               deadline.cancel();
               if (reports == null) {
-                recordUnfinishedWrite(write, order, trigger, FailureCause.unwrap(error));
+                reportFailedOrCancelledWrite(write, order, trigger, FailureCause.unwrap(error));
               } else if (write.isCancelled()) {
                 log.info(
                     "{}: The daemon tried to cancel a write to Pound or the kernel, but the write"
@@ -137,7 +137,7 @@ public final class FeedWriter {
     if (sink.isProxyEmptyAfterRestart()) {
       backlog.markAllRecordsUnwritten();
     }
-    SinkBacklog.CountersAtWriteStart write =
+    UnwrittenRecordEstimator.BacklogAtWriteStart write =
         backlog.markWriteStartedAndCaptureCounters(System.nanoTime());
     try {
       List<ScopeReport> reports = List.copyOf(end.sink().write(order));
@@ -150,11 +150,11 @@ public final class FeedWriter {
   }
 
   /**
-   * Logs a write that failed or was cancelled, and records the error in {@link SinkHealth}. For a
-   * cancelled write, the error message says how far the write got. A later write restores the
-   * remaining records.
+   * Logs a write that failed or was cancelled, and records the error in {@link
+   * SinkWriteHealthTracker}. For a cancelled write, the error message says how far the write got. A
+   * later write restores the remaining records.
    */
-  private void recordUnfinishedWrite(
+  private void reportFailedOrCancelledWrite(
       CancellableTask<?> write, WriteOrder order, WriteTrigger trigger, Throwable error) {
     String text = FailureCause.messageOf(error);
     boolean cancelled = error instanceof FencedException || error instanceof InterruptedException;
@@ -170,7 +170,7 @@ public final class FeedWriter {
       return;
     }
     if (cancelled || trigger == WriteTrigger.OPERATOR) {
-      health.onWriteAborted(write, text);
+      health.recordWriteErrorWithoutMarkingFailed(write, text);
     } else {
       health.onWriteFailed(write, text);
     }

@@ -88,7 +88,7 @@ public final class FollowerTrafficDetector {
     boolean standby = localFeed.standbyForwardingSwitch().canForwardToLeader();
     long events =
         standby
-            ? localFeed.source().recordChangesCausedByClients()
+            ? localFeed.source().countChangesCausedByClients()
             : localFeed.source().totalRecordChangeCount();
     TrafficSample before = samples.get(localFeed.feed());
     TrafficSample now = new TrafficSample(events, 0);

@@ -67,13 +67,15 @@ final class ForwardedRecordWriter {
     this.local = local;
     this.throttle =
         new ForwardedSessionWriteThrottle(
-            local.source().recordChangesCausedByClients(), System.nanoTime());
+            local.source().countChangesCausedByClients(), System.nanoTime());
     this.leaderTerm = leaderTerm;
     this.table = table;
     this.loop = loop;
     this.retry = retry;
     this.initialWriteDone = initialWriteDone;
-    local.standbyForwardingSwitch().setForwardedRecordBacklogSupplier(this::countUnwrittenRecords);
+    local
+        .standbyForwardingSwitch()
+        .setUnwrittenForwardedRecordCountSupplier(this::countUnwrittenRecords);
   }
 
   /**
@@ -145,7 +147,7 @@ final class ForwardedRecordWriter {
     return local.feed().kind().isProxy()
         && !local.standbyForwardingSwitch().isVipLocationKnown()
         && !isFull()
-        && !throttle.mayWriteNow(local.source().recordChangesCausedByClients(), System.nanoTime());
+        && !throttle.mayWriteNow(local.source().countChangesCausedByClients(), System.nanoTime());
   }
 
   private void retryThrottledWrite() {

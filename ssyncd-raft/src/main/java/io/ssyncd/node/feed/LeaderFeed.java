@@ -7,8 +7,8 @@ import io.ssyncd.node.base.CancellableTask;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.LeaderClockTimestampConverter;
-import io.ssyncd.node.clock.LocalTimeTableView;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.IngestBatcher;
 import io.ssyncd.session.Feed;
@@ -101,14 +101,14 @@ public final class LeaderFeed {
     this.ingest = ingest;
     this.loop = loop;
     this.tuning = tuning;
-    this.localTimeTable = rebase.localTimeView();
+    this.localTimeTable = rebase.replicatedStateInLocalTime();
     this.onPhaseChange = onPhaseChange;
     this.retry = new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax());
     this.restartBackoff = new ProxyRestartBackoff(tuning.sinkRetry());
     this.intake =
         new FeedIntake(
             local.feed().toString(),
-            local.feed().kind().isProxy() ? table : LocalTimeTableView.createForLeader(table),
+            local.feed().kind().isProxy() ? table : ClockAdjustedTableView.createForLeader(table),
             FeedIntake.MAX_KEYS,
             local.counters(),
             ingest::onChangesQueued,
@@ -123,7 +123,8 @@ public final class LeaderFeed {
             loop,
             new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax()),
             this::areRecordsRestored);
-    intake.setUncommittedRecordHandler(local.standbyForwardingSwitch()::requeue);
+    intake.setHandlerForRecordsUncommittedAtClose(
+        local.standbyForwardingSwitch()::requeueForForwardingToLeader);
     ingest.addQueue(intake);
   }
 
@@ -139,7 +140,7 @@ public final class LeaderFeed {
     return merged;
   }
 
-  PromotionPhase phase() {
+  PromotionPhase promotionPhase() {
     return phase;
   }
 
@@ -147,7 +148,7 @@ public final class LeaderFeed {
    * Returns whether this term's first write to Pound or the kernel has succeeded, has failed, or
    * has been running for longer than the timeout.
    */
-  boolean hasFirstWriteEndedOrTimedOut(Duration timeout) {
+  boolean hasFirstRestoreAttemptEndedOrTimedOut(Duration timeout) {
     return writeAttempted
         || phase == PromotionPhase.WRITTEN
         || phase == PromotionPhase.INGESTING
@@ -234,7 +235,7 @@ public final class LeaderFeed {
         || !checkTimestampsAreLocalOrStartConversion()) {
       return;
     }
-    if (local.source().start(intake)) {
+    if (local.source().tryStartIngest(intake)) {
       phase = PromotionPhase.INGESTING;
     } else {
       scheduleRetry();

@@ -4,9 +4,9 @@ import io.ssyncd.node.RecordImport;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.ForwardedRecordMerger;
-import io.ssyncd.node.ingest.ImportIntake;
 import io.ssyncd.node.ingest.IngestBatcher;
-import io.ssyncd.node.ingest.TableLimits;
+import io.ssyncd.node.ingest.QueuedRecordImport;
+import io.ssyncd.node.ingest.RecordCountLimiter;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionRecord;
@@ -92,7 +92,7 @@ public final class LeaderFeeds {
       currentKindIndex++;
     }
     for (LeaderFeed feed : feeds.values()) {
-      if (feed.phase() == LeaderFeed.PromotionPhase.WAITING
+      if (feed.promotionPhase() == LeaderFeed.PromotionPhase.WAITING
           && order.indexOf(feed.feed().kind()) <= currentKindIndex) {
         feed.startRestoringRecords();
       }
@@ -102,14 +102,14 @@ public final class LeaderFeeds {
   private boolean haveFirstWritesOfKindEndedOrTimedOut(Kind kind) {
     return feeds.values().stream()
         .filter(feed -> feed.feed().kind() == kind)
-        .allMatch(feed -> feed.hasFirstWriteEndedOrTimedOut(kindTimeout));
+        .allMatch(feed -> feed.hasFirstRestoreAttemptEndedOrTimedOut(kindTimeout));
   }
 
   /**
    * Returns whether the replicated records have been written to every local proxy and kernel table
    * in this term.
    */
-  public boolean areAllSinksWritten() {
+  public boolean areAllRecordsRestored() {
     return feeds.values().stream().allMatch(LeaderFeed::areRecordsRestored);
   }
 
@@ -121,7 +121,7 @@ public final class LeaderFeeds {
   /** Returns whether local changes are being ingested from at least one source. */
   public boolean isAnyIngesting() {
     return feeds.values().stream()
-        .anyMatch(feed -> feed.phase() == LeaderFeed.PromotionPhase.INGESTING);
+        .anyMatch(feed -> feed.promotionPhase() == LeaderFeed.PromotionPhase.INGESTING);
   }
 
   /**
@@ -150,12 +150,12 @@ public final class LeaderFeeds {
   /**
    * Makes a source report its local records again if some were rejected because the cluster had
    * reached its record limit. This happens only once the record count is below the low watermark;
-   * see {@link TableLimits#isRecordCountBelowLowWatermark}.
+   * see {@link RecordCountLimiter#isRecordCountBelowLowWatermark}.
    */
-  public void resyncIfRecordCountFellBelowLimit(TableLimits limits) {
+  public void resyncIfRecordCountFellBelowLimit(RecordCountLimiter limits) {
     for (LeaderFeed feed : feeds.values()) {
       if (limits.isRecordCountBelowLowWatermark(feed.feed().kind())
-          && feed.pendingChangeQueue().wasRecordLimitHitSinceLastCall()) {
+          && feed.pendingChangeQueue().getAndClearRecordLimitHitFlag()) {
         feed.resync();
       }
     }
@@ -163,7 +163,7 @@ public final class LeaderFeeds {
 
   /** Starts an import of external records. The import ends with this leader's term. */
   public RecordImport openImportOfExternalRecords(String name, TableView table) {
-    return new ImportIntake(name, table, ingest);
+    return new QueuedRecordImport(name, table, ingest);
   }
 
   /**
@@ -173,7 +173,8 @@ public final class LeaderFeeds {
    * @return a future that completes with false if the sender must retry, for example because a
    *     queue is full or the term has ended
    */
-  public CompletableFuture<Boolean> commitAndWriteForwardedRecords(List<SessionRecord> records) {
+  public CompletableFuture<Boolean> commitForwardedRecordsThenWriteLocally(
+      List<SessionRecord> records) {
     boolean full =
         feeds.values().stream()
             .filter(feed -> feed.forwardedRecordWriter().isFull())

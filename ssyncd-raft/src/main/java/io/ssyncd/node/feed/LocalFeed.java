@@ -45,13 +45,13 @@ public final class LocalFeed {
   private final ExceptionCatchingEndpoint endpoint;
   private final @Nullable String openError;
   private final IngestQueueCounters counters;
-  private final SinkHealth health;
-  private final SinkBacklog backlog;
+  private final SinkWriteHealthTracker health;
+  private final UnwrittenRecordEstimator backlog;
   private final FeedSource source;
   private final FeedSink sink;
   private final FeedWriter writer;
   private final FeedReadiness readiness = new FeedReadiness(this);
-  private final StandbyForwardingSwitch standby = new StandbyForwardingSwitch(this);
+  private final LocalChangeForwardingSwitch standby = new LocalChangeForwardingSwitch(this);
   private long comparedNanos = System.nanoTime() - COMPATIBILITY_CHECK_INTERVAL.toNanos();
 
   /**
@@ -71,8 +71,8 @@ public final class LocalFeed {
     this.endpoint = new ExceptionCatchingEndpoint(feed, endpoint);
     this.openError = openError;
     this.counters = counters;
-    this.health = new SinkHealth(feed);
-    this.backlog = new SinkBacklog(feed);
+    this.health = new SinkWriteHealthTracker(feed);
+    this.backlog = new UnwrittenRecordEstimator(feed);
     this.source = new FeedSource(feed, this.endpoint, standby, health);
     this.sink = new FeedSink(feed, this.endpoint, health, backlog);
     this.writer = new FeedWriter(feed, this.endpoint, sink, health, backlog, timer, writeTimeout);
@@ -103,7 +103,7 @@ public final class LocalFeed {
     return writer;
   }
 
-  public SinkHealth health() {
+  public SinkWriteHealthTracker health() {
     return health;
   }
 
@@ -115,11 +115,11 @@ public final class LocalFeed {
     return readiness;
   }
 
-  SinkBacklog backlog() {
+  UnwrittenRecordEstimator backlog() {
     return backlog;
   }
 
-  public StandbyForwardingSwitch standbyForwardingSwitch() {
+  public LocalChangeForwardingSwitch standbyForwardingSwitch() {
     return standby;
   }
 
@@ -142,7 +142,7 @@ public final class LocalFeed {
   }
 
   public Map<String, Boolean> optionalHostFeatures() {
-    return queryEndpoint(Endpoint::optionalHostFeatures, Map.of());
+    return queryEndpoint(Endpoint::presenceOfOptionalHostFeatures, Map.of());
   }
 
   /**

@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
  * Opens and closes the local endpoint of each replicated farm and record kind: those configured or
  * started by an operator, minus those stopped. Endpoints are open on every balancer, regardless of
  * its role. Confined to the node thread, except for {@link #feedsIncludingThoseThatFailedToOpen},
- * {@link #mayContainSecret}, {@link #describeMissingRecords}, {@link
+ * {@link #mayContainSecret}, {@link #describeRecordsThatFailedToRestore}, {@link
  * #tooManyFarmsAndRecordKindsWarning} and the {@link HostRecords} methods.
  */
 public final class LocalFeedRegistry implements HostRecords {
@@ -130,7 +130,7 @@ public final class LocalFeedRegistry implements HostRecords {
    * @param endpointFactories the endpoint factories to use from now on
    * @param shouldReopen selects the farms, or groups of tables or maps, to close and reopen
    */
-  public void reconfigure(
+  public void applyReloadedConfiguration(
       List<Feed> feeds,
       Collection<EndpointFactory> endpointFactories,
       Predicate<Feed> shouldReopen) {
@@ -211,10 +211,10 @@ public final class LocalFeedRegistry implements HostRecords {
    * Describes the records that the last writes failed to restore, or returns null if there are
    * none.
    */
-  public @Nullable String describeMissingRecords() {
+  public @Nullable String describeRecordsThatFailedToRestore() {
     List<String> missing =
         publishedFeeds.stream()
-            .map(local -> local.health().describeMissingRecords())
+            .map(local -> local.health().describeRecordsThatFailedToRestore())
             .filter(Objects::nonNull)
             .limit(MAX_NAMED)
             .toList();

@@ -32,7 +32,7 @@ public final class StandbyProxyMarker {
     this.set = Files.exists(file);
   }
 
-  boolean areProxiesExpectedToRunOnStandby() {
+  boolean areLocalProxiesKnownToRunOnStandby() {
     return set;
   }
 

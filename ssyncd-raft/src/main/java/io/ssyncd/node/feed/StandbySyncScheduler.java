@@ -145,18 +145,18 @@ public final class StandbySyncScheduler implements TableListener {
       }
       return;
     }
-    updateListOfFarmsAndTablesToSync();
+    addAndRemoveStandbySyncTrackers();
     for (StandbySyncTracker feed : feedSyncs.values()) {
       LocalFeed local = feed.localFeed();
-      String serving = explainWhyProxyMayHaveClients(feed, now);
+      String serving = explainWhyLocalProxyMayBeInUse(feed, now);
       String why = local.standbyForwardingSwitch().canForwardToLeader() ? null : serving;
       feed.setPauseReason(why);
       if (why != null) {
         // Writes are paused, so clear the warning about an earlier failed write. A separate warning
         // (not-kept-current) already reports the pause.
-        local.health().resetToIdleIfInState(SinkState.FAILED);
+        local.health().resetToIdleIfCurrentStateIs(SinkState.FAILED);
       }
-      feed.onLocalRecordsLost(local.sink().pollScopesFlushedByOtherPrograms(), now);
+      feed.onProxyOrKernelLostRecords(local.sink().pollScopesFlushedByOtherPrograms(), now);
       if (why == null && feed.isWriteDue(now) && budget.mayStartNextTask(now)) {
         startStandbySyncWrite(feed, serving != null);
       }
@@ -167,7 +167,7 @@ public final class StandbySyncScheduler implements TableListener {
    * Updates the set of farms and record kinds that this follower writes to Pound or the kernel.
    * After a farm or record kind is added, its first write covers all its records.
    */
-  private void updateListOfFarmsAndTablesToSync() {
+  private void addAndRemoveStandbySyncTrackers() {
     List<LocalFeed> open =
         feeds.feedsIncludingThoseThatFailedToOpen().stream()
             .filter(local -> local.isOpen() && config.keeps(local.feed()))
@@ -183,13 +183,13 @@ public final class StandbySyncScheduler implements TableListener {
    * Returns why clients may be using the local proxy. Returns null if the proxy is idle, and always
    * for kernel tables.
    */
-  private @Nullable String explainWhyProxyMayHaveClients(StandbySyncTracker feed, long nowNanos) {
+  private @Nullable String explainWhyLocalProxyMayBeInUse(StandbySyncTracker feed, long nowNanos) {
     if (!feed.feed().kind().isProxy()) {
       return null;
     }
     boolean busy =
         feed.hasRecentTraffic(
-            feed.localFeed().source().recordChangesCausedByClients(),
+            feed.localFeed().source().countChangesCausedByClients(),
             nowNanos,
             SERVING_GRACE_PERIOD);
     VipWatch where = vip.get();
@@ -241,7 +241,7 @@ public final class StandbySyncScheduler implements TableListener {
     StandbySyncAbortCheck(StandbySyncTracker feed, boolean serving) {
       this.serving = serving;
       this.feed = feed;
-      this.trafficAtStart = feed.localFeed().source().recordChangesCausedByClients();
+      this.trafficAtStart = feed.localFeed().source().countChangesCausedByClients();
     }
 
     @Override
@@ -258,7 +258,7 @@ public final class StandbySyncScheduler implements TableListener {
 
     private boolean hasProxyReceivedTrafficDuringWrite() {
       return feed.feed().kind().isProxy()
-          && feed.localFeed().source().recordChangesCausedByClients() != trafficAtStart;
+          && feed.localFeed().source().countChangesCausedByClients() != trafficAtStart;
     }
   }
 
@@ -305,7 +305,7 @@ public final class StandbySyncScheduler implements TableListener {
   public void restored(long index) {
     feeds
         .feedsIncludingThoseThatFailedToOpen()
-        .forEach(local -> local.backlog().onStateReplacedBySnapshot());
+        .forEach(local -> local.backlog().onReplicatedStateReplacedBySnapshot());
     requestFullSync();
   }
 
@@ -345,7 +345,7 @@ public final class StandbySyncScheduler implements TableListener {
   /** Returns the standby sync status, including its CPU usage. Thread-safe. */
   public FollowedSinks standbySyncStatus() {
     return new FollowedSinks(
-        budget.recentUsage(System.nanoTime()),
+        budget.lastMinuteUsageAsFractionOfCore(System.nanoTime()),
         budget.limitAsFractionOfCore(),
         feedSyncs.values().stream().map(StandbySyncTracker::standbySyncStatus).toList());
   }

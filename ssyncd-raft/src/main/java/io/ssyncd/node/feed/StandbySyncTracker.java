@@ -107,7 +107,7 @@ final class StandbySyncTracker {
   /**
    * Records that the given farms, tables or maps lost their local contents and must be rewritten.
    */
-  synchronized void onLocalRecordsLost(Set<Scope> scopes, long nowNanos) {
+  synchronized void onProxyOrKernelLostRecords(Set<Scope> scopes, long nowNanos) {
     if (!scopes.isEmpty()) {
       // Count at least one change as unwritten, so that a write becomes due and restores the
       // records that Pound or the kernel lost.
@@ -139,7 +139,7 @@ final class StandbySyncTracker {
         nowNanos - lastFullSyncNanos >= FULL_SYNC_INTERVAL.toNanos() && !feed().kind().isProxy();
     boolean due =
         nowNanos - dueNanos >= 0
-            || (mayWriteEarly && local.backlog().isBacklogLargeEnoughForEarlyWrite());
+            || (mayWriteEarly && local.backlog().isBacklogAtRiskOfDelayingFailover());
     return write == null && due && (fullSyncNeeded || !dirtyScopes.isEmpty());
   }
 
@@ -188,7 +188,7 @@ final class StandbySyncTracker {
       // Mark the changes as written only if Pound or the kernel accepted all records. Otherwise the
       // status would show no lag although records are missing.
       writtenChangeCount =
-          local.health().describeMissingRecords() == null
+          local.health().describeRecordsThatFailedToRestore() == null
               ? changeCountAtWriteStart
               : writtenChangeCount;
       initialSyncSinceNanos = null;

@@ -90,7 +90,7 @@ public final class UnrestorableRecordsCheck {
     countUnrestorableRecordsByFeed()
         .forEach(
             (feed, count) -> {
-              String subject = WarningSubjectNames.ofFeed(feed);
+              String subject = WarningSubjectNames.subjectForFeed(feed);
               boolean stopped = table.stoppedFeeds().contains(feed);
               boolean notEnabled =
                   !stopped

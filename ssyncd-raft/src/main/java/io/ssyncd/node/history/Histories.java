@@ -92,7 +92,7 @@ public final class Histories {
     long from = 1;
     long next = 1;
     while (true) {
-      LogSlice slice = readNextSlice(cursor);
+      LogSlice slice = readNextLogEntries(cursor);
       if (slice.begin() != next) {
         from = slice.begin();
         scan.restartScanAtIndex(from);
@@ -113,7 +113,7 @@ public final class Histories {
     }
   }
 
-  private static LogSlice readNextSlice(LogCursor cursor)
+  private static LogSlice readNextLogEntries(LogCursor cursor)
       throws LogUnavailableException, InterruptedException {
     try {
       return cursor.next().get();

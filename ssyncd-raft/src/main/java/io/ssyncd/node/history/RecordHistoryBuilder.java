@@ -71,7 +71,7 @@ final class RecordHistoryBuilder {
   }
 
   /** Records a clear or a snapshot restore, which affects all of the record's keys. */
-  void addClearOrSnapshotRestore(RecordChange change) {
+  void addChangeThatAffectsAllKeys(RecordChange change) {
     liveKeys.clear();
     SessionRecord after = change.record();
     if (after != null) {

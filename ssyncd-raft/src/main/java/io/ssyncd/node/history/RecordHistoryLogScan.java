@@ -82,7 +82,7 @@ final class RecordHistoryLogScan {
       addBatchToHistories(index, atMs, batch);
     } else if (entry instanceof Entry.Open open) {
       if (replayFilter.acceptIfNewRequestId(open.request())) {
-        replayFilter.startLeadershipPeriod(index, open.ingester());
+        replayFilter.setLeaderAndResetBatchSequence(index, open.ingester());
       }
     } else if (entry instanceof Entry.Command command) {
       if (replayFilter.acceptIfNewRequestId(command.request())
@@ -101,10 +101,10 @@ final class RecordHistoryLogScan {
   }
 
   private void addBatchToHistories(long index, long atMs, Entry.Batch batch) {
-    if (replayFilter.forgetAssumedLeaderIfBatchContradictsIt(batch)) {
+    if (replayFilter.discardInferredLeaderIfBatchShowsNewerOne(batch)) {
       resetHistories();
     }
-    if (!replayFilter.acceptIfNextInSequence(batch)) {
+    if (!replayFilter.acceptBatchIfNextFromCurrentLeader(batch)) {
       return;
     }
     for (Mutation mutation : batch.mutations()) {
@@ -147,7 +147,7 @@ final class RecordHistoryLogScan {
         (key, history) -> {
           Scope its = key.scope();
           if (its.kind() == kind && (scope == null || scope.equals(its))) {
-            history.addClearOrSnapshotRestore(
+            history.addChangeThatAffectsAllKeys(
                 new RecordChange(index, atMs, RecordChange.What.CLEAR, null));
           }
         });
@@ -178,7 +178,7 @@ final class RecordHistoryLogScan {
     }
     restoring = null;
     if (step instanceof Entry.RestoreStep.End) {
-      finishRestore(index, atMs, restoredRecords);
+      addSnapshotRestoreToHistories(index, atMs, restoredRecords);
     }
   }
 
@@ -187,15 +187,15 @@ final class RecordHistoryLogScan {
    * inaccurate: a restore keeps records that changed after the snapshot was saved, and the log does
    * not show which records those were.
    */
-  private void finishRestore(
+  private void addSnapshotRestoreToHistories(
       long index, long atMs, Map<SessionKey, SessionRecord> restoredRecords) {
-    replayFilter.startLeadershipPeriod(index, null);
+    replayFilter.setLeaderAndResetBatchSequence(index, null);
     restoredRecords.values().forEach(saved -> getOrCreateHistory(saved.key()));
     histories.forEach(
         (key, history) -> {
           SessionRecord saved = restoredRecords.get(key);
           if (saved != null || history.currentValue() != null) {
-            history.addClearOrSnapshotRestore(
+            history.addChangeThatAffectsAllKeys(
                 new RecordChange(index, atMs, RecordChange.What.RESTORED, saved));
           }
         });

@@ -35,9 +35,9 @@ final class StaleOrDuplicateEntryFilter {
    * Returns whether the state machine applied this batch, which requires that it is the current
    * leader's next batch in sequence. If so, advances the expected sequence number.
    */
-  boolean acceptIfNextInSequence(Entry.Batch batch) {
+  boolean acceptBatchIfNextFromCurrentLeader(Entry.Batch batch) {
     if (!epochAssumed && epoch == 0) {
-      assumeProposerOfBatchIsLeader(batch);
+      inferLeaderFromBatch(batch);
       return true;
     }
     boolean inTurn =
@@ -59,7 +59,7 @@ final class StaleOrDuplicateEntryFilter {
    *
    * @return true if the assumption was discarded
    */
-  boolean forgetAssumedLeaderIfBatchContradictsIt(Entry.Batch batch) {
+  boolean discardInferredLeaderIfBatchShowsNewerOne(Entry.Batch batch) {
     boolean refuted = epochAssumed && batch.epoch() > epoch && batch.epoch() < firstLogIndex;
     if (refuted) {
       epoch = 0;
@@ -68,7 +68,7 @@ final class StaleOrDuplicateEntryFilter {
     return refuted;
   }
 
-  private void assumeProposerOfBatchIsLeader(Entry.Batch batch) {
+  private void inferLeaderFromBatch(Entry.Batch batch) {
     epochAssumed = true;
     epoch = batch.epoch();
     sequence = batch.sequence();
@@ -91,7 +91,7 @@ final class StaleOrDuplicateEntryFilter {
    * restart in each period. Called when a leader's first log entry (OPEN) takes effect, and at the
    * end of a snapshot restore.
    */
-  void startLeadershipPeriod(long index, @Nullable String leaderName) {
+  void setLeaderAndResetBatchSequence(long index, @Nullable String leaderName) {
     epoch = index;
     sequence = 0;
     ingester = leaderName;

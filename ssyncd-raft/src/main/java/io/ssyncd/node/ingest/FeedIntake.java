@@ -93,7 +93,7 @@ public final class FeedIntake implements Intake {
    * Sets a filter that each queued record must pass when it is moved into a batch. Records that
    * fail the filter are dropped.
    */
-  void setAdmissionFilter(Predicate<SessionRecord> filter) {
+  void setFilterForRecordsEnteringBatch(Predicate<SessionRecord> filter) {
     synchronized (pending) {
       admissionFilter = filter;
     }
@@ -103,7 +103,7 @@ public final class FeedIntake implements Intake {
    * Sets the callback that receives the records that may be uncommitted when the queue closes, and
    * any records offered later. The callback must not block.
    */
-  public void setUncommittedRecordHandler(Consumer<SessionRecord> receiver) {
+  public void setHandlerForRecordsUncommittedAtClose(Consumer<SessionRecord> receiver) {
     synchronized (pending) {
       uncommitted = receiver;
     }
@@ -136,7 +136,7 @@ public final class FeedIntake implements Intake {
       int addedBytes = estimateBytes(mutation) - (before == null ? 0 : estimateBytes(before));
       boolean tooMany = before == null && pending.size() >= maxKeys;
       if (tooMany || addedBytes > 0 && bytes + addedBytes > MAX_BYTES) {
-        recordOverflow();
+        markOverflowedAndWarn();
         return false;
       }
       pending.put(key, mutation);
@@ -147,7 +147,7 @@ public final class FeedIntake implements Intake {
     return true;
   }
 
-  private void recordOverflow() {
+  private void markOverflowedAndWarn() {
     if (!overflowed) {
       overflowed = true;
       counters.countOverflow();
@@ -183,7 +183,7 @@ public final class FeedIntake implements Intake {
    * @return whether any change was moved
    */
   boolean drainInto(
-      BatchBuilder batch, TableLimits limits, Predicate<Kind> isSupportedByAllMembers) {
+      BatchBuilder batch, RecordCountLimiter limits, Predicate<Kind> isSupportedByAllMembers) {
     synchronized (pending) {
       boolean moved = false;
       for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {
@@ -194,7 +194,7 @@ public final class FeedIntake implements Intake {
           break;
         }
         if (!(mutation instanceof Mutation.Put put) || admissionFilter.test(put.session())) {
-          if (!limits.tryAdmit(mutation)) {
+          if (!limits.admitIfWithinRecordLimit(mutation)) {
             refused = true;
             counters.countRefusedRecord();
           } else if (addToBatchUnlessFull(batch, mutation)) {
@@ -249,7 +249,7 @@ public final class FeedIntake implements Intake {
   }
 
   /** Returns whether a record limit has rejected any record since the previous call. */
-  public boolean wasRecordLimitHitSinceLastCall() {
+  public boolean getAndClearRecordLimitHitFlag() {
     synchronized (pending) {
       boolean was = refused;
       refused = false;
@@ -265,7 +265,7 @@ public final class FeedIntake implements Intake {
 
   /**
    * Closes the queue and passes its uncommitted records to the handler from {@link
-   * #setUncommittedRecordHandler}. Called when the term ends or replication is stopped.
+   * #setHandlerForRecordsUncommittedAtClose}. Called when the term ends or replication is stopped.
    */
   void close() {
     synchronized (pending) {
@@ -280,8 +280,8 @@ public final class FeedIntake implements Intake {
 
   /**
    * Passes all records that may be uncommitted, both queued and already proposed, to the handler
-   * from {@link #setUncommittedRecordHandler}. Skips a proposed record if a queued change has since
-   * replaced or deleted it.
+   * from {@link #setHandlerForRecordsUncommittedAtClose}. Skips a proposed record if a queued
+   * change has since replaced or deleted it.
    */
   private void handOffQueuedAndInFlightRecords() {
     Stream.concat(

@@ -38,7 +38,7 @@ public final class ForwardedRecordMerger {
             ingest::onChangesQueued,
             () -> {},
             ingest::doAllMembersSupportPoundServiceLabels);
-    intake.setAdmissionFilter(record -> shouldMerge(record, localTimeTable, aliases));
+    intake.setFilterForRecordsEnteringBatch(record -> shouldMerge(record, localTimeTable, aliases));
     ingest.addPriorityQueue(intake);
   }
 

@@ -57,7 +57,7 @@ public final class IngestBatcher {
   private final LeaderTerm leaderTerm;
   private final String member;
   private final Proposer proposer;
-  private final TableLimits limits;
+  private final RecordCountLimiter limits;
   private final UpgradeGate gate;
   private final NodeLoop thread;
   private final IngestCounters counters;
@@ -111,7 +111,7 @@ public final class IngestBatcher {
       LeaderTerm leaderTerm,
       String member,
       Proposer proposer,
-      TableLimits limits,
+      RecordCountLimiter limits,
       UpgradeGate gate,
       NodeLoop thread,
       NodeTuning tuning,
@@ -137,7 +137,7 @@ public final class IngestBatcher {
    * (label) instead of by its position in pound.cfg. Thread-safe.
    */
   public boolean doAllMembersSupportPoundServiceLabels() {
-    return gate.mayPropose(UpgradeGate.LABELS);
+    return gate.mayProposeEntriesOfFormat(UpgradeGate.LABELS);
   }
 
   /** Returns whether every member's software version supports a record kind. Thread-safe. */
@@ -211,8 +211,8 @@ public final class IngestBatcher {
       return;
     }
     builder.clear();
-    limits.resetCountsForNewBatch();
-    Set<FeedIntake> from = fillBatchAndListContributingQueues();
+    limits.startCountingRecordsAddedByNewBatch();
+    Set<FeedIntake> from = fillBatchAndReturnSourceQueues();
     if (builder.mutations() > 0) {
       byte[] bytes = builder.encode(member, leaderTerm.firstEntryIndex(), sequence + 1);
       batchInFlight = true;
@@ -264,7 +264,7 @@ public final class IngestBatcher {
    * Fills the batch and returns the queues that contributed. The starting queue rotates, so that a
    * busy source cannot starve the others.
    */
-  private Set<FeedIntake> fillBatchAndListContributingQueues() {
+  private Set<FeedIntake> fillBatchAndReturnSourceQueues() {
     List<FeedIntake> all = new ArrayList<>(intakes);
     Set<FeedIntake> from = new HashSet<>();
     FeedIntake ahead = priorityIntake;

@@ -18,7 +18,7 @@ public record EmptyClusterCheck(
   }
 
   /** Returns whether the cluster is known to hold at least one record. */
-  boolean hasRecords() {
+  boolean isClusterKnownToHaveRecords() {
     return hasLocalReplicaCaughtUp() && !table.counts().isEmpty();
   }
 

@@ -80,7 +80,7 @@ public record HandoverPrecheck(
         targetHasClients
             || MemberReadinessRanking.hasFewerOutages(targetReadiness, leaderReadiness);
     boolean catchingUp =
-        targetReadiness.problems().values().stream()
+        targetReadiness.resourcesUnreadyDueToFault().values().stream()
             .anyMatch(problem -> problem.state() == Readiness.State.CATCHING_UP);
     return catchingUp && !urgent
         ? new TransferCheck(

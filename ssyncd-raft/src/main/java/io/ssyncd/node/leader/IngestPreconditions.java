@@ -35,7 +35,7 @@ final class IngestPreconditions {
    *
    * @param holdsVip whether the VIP is on this host
    */
-  void update(LogStatus status, boolean holdsVip) {
+  void updateQuorumAndVipConditions(LogStatus status, boolean holdsVip) {
     quorum = status.quorum();
     vipHere = holdsVip;
   }
@@ -45,7 +45,7 @@ final class IngestPreconditions {
     closed = true;
   }
 
-  boolean isClosed() {
+  boolean isShuttingDown() {
     return closed;
   }
 
@@ -72,7 +72,7 @@ final class IngestPreconditions {
    * Returns why the leader may not replicate its local changes, assuming that it has finished
    * restoring the records to Pound and the kernel.
    */
-  String blockedReason() {
+  String explainWhyIngestIsBlocked() {
     if (closed) {
       return "the daemon is shutting down";
     }

@@ -5,9 +5,9 @@ import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.LeaderClockOffset;
 import io.ssyncd.node.clock.LeaderClockTimestampConverter;
-import io.ssyncd.node.clock.LocalTimeTableView;
 import io.ssyncd.node.feed.LeaderFeed;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeedRegistry;
@@ -16,7 +16,7 @@ import io.ssyncd.node.ingest.ForwardedRecordMerger;
 import io.ssyncd.node.ingest.IngestBatcher;
 import io.ssyncd.node.ingest.IngestCounters;
 import io.ssyncd.node.ingest.IngestQueueCounters;
-import io.ssyncd.node.ingest.TableLimits;
+import io.ssyncd.node.ingest.RecordCountLimiter;
 import io.ssyncd.node.members.UpgradeGate;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.table.SessionTable;
@@ -33,7 +33,7 @@ public final class LeaderTermFactory implements PromotionActions {
   private final NodeLoop ingestThread;
   private final Proposer proposer;
   private final SessionTable table;
-  private final TableLimits limits;
+  private final RecordCountLimiter limits;
   private final UpgradeGate gate;
   private final LocalFeedRegistry feeds;
   private final ClusterServiceRegistry services;
@@ -54,7 +54,7 @@ public final class LeaderTermFactory implements PromotionActions {
       NodeLoop ingestThread,
       Proposer proposer,
       SessionTable table,
-      TableLimits limits,
+      RecordCountLimiter limits,
       UpgradeGate gate,
       LocalFeedRegistry feeds,
       ClusterServiceRegistry services,
@@ -111,7 +111,8 @@ public final class LeaderTermFactory implements PromotionActions {
         config.promotion().write(),
         config.promotion().deadline(),
         ingest,
-        new ForwardedRecordMerger(table, LocalTimeTableView.createForLeader(table), feeds, ingest),
+        new ForwardedRecordMerger(
+            table, ClockAdjustedTableView.createForLeader(table), feeds, ingest),
         loop,
         local ->
             new LeaderFeed(
@@ -128,7 +129,7 @@ public final class LeaderTermFactory implements PromotionActions {
 
   @Override
   public CompletableFuture<Void> startServices(LeaderTerm leaderTerm) {
-    return services.notifyPromoted(leaderTerm);
+    return services.notifyAllServicesOfPromotion(leaderTerm);
   }
 
   private static void resyncAfterQueueOverflowIfLeader(Promotion promotion, FeedIntake intake) {
@@ -140,6 +141,6 @@ public final class LeaderTermFactory implements PromotionActions {
 
   @Override
   public void transferLeadership() {
-    transfers.transferToBestSuccessorOrWarn();
+    transfers.transferToBestSuccessorOrWarnIfNone();
   }
 }

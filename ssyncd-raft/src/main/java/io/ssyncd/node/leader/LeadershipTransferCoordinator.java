@@ -122,7 +122,7 @@ public final class LeadershipTransferCoordinator {
   }
 
   /** Returns whether a handover to a better member is running or can start within a second. */
-  public boolean isHandoverImminent() {
+  public boolean isHandoverRunningOrAboutToStart() {
     return betterLeader != null
         && (transferInProgress || notBefore - System.nanoTime() <= Readiness.MAX_DELAY.toNanos());
   }
@@ -184,7 +184,7 @@ public final class LeadershipTransferCoordinator {
     if (!isLeader) {
       warning = null;
     } else {
-      transferToBestSuccessorOrWarn();
+      transferToBestSuccessorOrWarnIfNone();
     }
   }
 
@@ -192,7 +192,7 @@ public final class LeadershipTransferCoordinator {
    * Transfers leadership to the best successor, or warns if there is none. Does nothing during a
    * transfer and the pause that follows it.
    */
-  void transferToBestSuccessorOrWarn() {
+  void transferToBestSuccessorOrWarnIfNone() {
     if (!transferInProgress && System.nanoTime() - notBefore >= 0) {
       Optional<String> successor = successors.findBestSuccessor();
       if (successor.isPresent()) {
@@ -217,7 +217,8 @@ public final class LeadershipTransferCoordinator {
    * @param leadsWithoutVip whether this member is the leader and has finished restoring the records
    *     to Pound and the kernel, but does not hold the VIP
    */
-  public void handOverToVipHolder(boolean leadsWithoutVip, MemberReadiness ownReadiness) {
+  public void handOverToVipHolderAfterHoldDown(
+      boolean leadsWithoutVip, MemberReadiness ownReadiness) {
     if (!leadsWithoutVip) {
       vipHolder = null;
       warning = null;
@@ -252,7 +253,7 @@ public final class LeadershipTransferCoordinator {
     long now = System.nanoTime();
     own = readiness;
     policy.recordOwnReadinessAndRole(readiness, isLeader, now);
-    if (readiness.problems().isEmpty()) {
+    if (readiness.resourcesUnreadyDueToFault().isEmpty()) {
       otherMemberServesMore = false;
       betterLeader = null;
       noEventsWarning = null;
@@ -265,7 +266,8 @@ public final class LeadershipTransferCoordinator {
             .orElse(null);
     otherMemberServesMore =
         now - begunNanos >= STARTUP_GRACE_PERIOD.toNanos()
-            && successors.hasSuccessorWithAcceptableReadiness(policy::couldServeMoreClients);
+            && successors.hasSuccessorWithAcceptableReadiness(
+                policy::wouldHandoverEndPersistentOutage);
     String successor =
         isLeader
             ? successors.findBestSuccessorMatching(policy::shouldHandOverNowTo, status).orElse(null)
@@ -288,7 +290,7 @@ public final class LeadershipTransferCoordinator {
    * Records this member's readiness without starting a leadership transfer, even if this member is
    * the leader.
    */
-  public void updateReadinessWithoutTransferringLeadership(MemberReadiness readiness) {
+  public void recordOwnReadinessWithoutHandover(MemberReadiness readiness) {
     handOverIfNotReady(/* isLeader= */ false, readiness);
   }
 

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Delays an operator's leadership transfer until a member that served without a quorum has
  * committed its sessions. That member would otherwise take leadership back to commit them; see
- * {@link QuorumLossRecovery}. Thread-safe.
+ * {@link QuorumLossSessionRecovery}. Thread-safe.
  */
 public final class LeadershipTransferDelayer {
   /**
@@ -64,14 +64,14 @@ public final class LeadershipTransferDelayer {
       @Nullable String target, CompletableFuture<Void> transferAllowed) {
     if (transferAllowed.isDone()
         || !raft.status().quorum()
-        || !wouldAnotherMemberReclaimLeadership(target)) {
+        || !mayNonTargetMemberHaveUnreplicatedSessions(target)) {
       transferAllowed.complete(null);
     } else {
       var unused = loop.schedule(POLL, () -> completeWhenTransferAllowed(target, transferAllowed));
     }
   }
 
-  private boolean wouldAnotherMemberReclaimLeadership(@Nullable String target) {
+  private boolean mayNonTargetMemberHaveUnreplicatedSessions(@Nullable String target) {
     if (!self.equals(target) && hasUncommittedSessions.getAsBoolean()) {
       return true;
     }

@@ -140,10 +140,11 @@ public final class Promotion {
     boolean newlyElected = now && (!leads || inTerm != term);
     leads = now;
     term = inTerm;
-    if (newlyElected && !gate.isClosed()) {
+    if (newlyElected && !gate.isShuttingDown()) {
       startPromotion();
     } else if (!now && stateSnapshot().leads()) {
-      publishState(wasElectedWhileIneligibleToLead() ? NodeState.FOLLOWER : state.currentState());
+      publishState(
+          wasElectedAsWitnessOrInMaintenanceMode() ? NodeState.FOLLOWER : state.currentState());
       finishSteppingDown();
     }
   }
@@ -152,7 +153,7 @@ public final class Promotion {
    * Returns whether this member was elected but skipped the promotion, because it is a witness or
    * was in maintenance mode.
    */
-  private boolean wasElectedWhileIneligibleToLead() {
+  private boolean wasElectedAsWitnessOrInMaintenanceMode() {
     return leaderTerm == null && state.currentState() == NodeState.ELECTED;
   }
 
@@ -195,7 +196,7 @@ public final class Promotion {
           "Internal error: the first log entry of term {} could not be committed.",
           proposingTerm.term(),
           error);
-      restartPromotion("the first log entry of the term could not be committed");
+      abortPromotionAndRetryAfterBackoff("the first log entry of the term could not be committed");
     }
   }
 
@@ -223,14 +224,14 @@ public final class Promotion {
         if (isOwnLeadershipPeriodStillCurrent(index.getAsLong())) {
           onFirstEntryOfTermApplied(now, index.getAsLong());
         } else {
-          restartPromotion(
-              describeWhatEndedLeadershipPeriod() + " superseded this member's promotion");
+          abortPromotionAndRetryAfterBackoff(
+              describeWhatSupersededThisPromotion() + " superseded this member's promotion");
         }
       }
     } else if (now.firstEntryIndex() != 0
         && !isOwnLeadershipPeriodStillCurrent(now.firstEntryIndex())) {
-      restartPromotion(
-          describeWhatEndedLeadershipPeriod()
+      abortPromotionAndRetryAfterBackoff(
+          describeWhatSupersededThisPromotion()
               + " superseded this member's epoch "
               + now.firstEntryIndex());
     }
@@ -248,7 +249,7 @@ public final class Promotion {
    * Describes, for log messages, why this leader's changes are no longer accepted: a snapshot was
    * restored, or another promotion took effect.
    */
-  private String describeWhatEndedLeadershipPeriod() {
+  private String describeWhatSupersededThisPromotion() {
     String ingester = table.ingester();
     return ingester == null ? "a snapshot restore" : "a promotion of " + ingester;
   }
@@ -277,13 +278,13 @@ public final class Promotion {
    *   <li>One of this leader's batches is missing from the log.
    * </ul>
    */
-  void restartPromotion(String why) {
+  void abortPromotionAndRetryAfterBackoff(String why) {
     if (leaderTerm == null) {
       return;
     }
     long electedAt = leaderTerm.electedAtNanos();
     endTerm(why);
-    if (!leads || gate.isClosed()) {
+    if (!leads || gate.isShuttingDown()) {
       return;
     }
     if (System.nanoTime() - electedAt > STABLE_EPOCH_DURATION.toNanos()) {
@@ -293,7 +294,7 @@ public final class Promotion {
     loop.schedule(
         restartBackoff.nextDelay(),
         () -> {
-          if (leads && term == inTerm && leaderTerm == null && !gate.isClosed()) {
+          if (leads && term == inTerm && leaderTerm == null && !gate.isShuttingDown()) {
             startPromotion();
           }
         });
@@ -307,7 +308,7 @@ public final class Promotion {
               + " newly elected. Cause: {}.",
           failedTerm.firstEntryIndex(),
           why);
-      restartPromotion(why);
+      abortPromotionAndRetryAfterBackoff(why);
     }
   }
 
@@ -345,7 +346,7 @@ public final class Promotion {
     if (leaderTerm == null
         && state.currentState() == NodeState.DRAINING
         && drained
-        && (!leads || gate.isClosed())) {
+        && (!leads || gate.isShuttingDown())) {
       transitionTo(NodeState.FOLLOWER, "This member has finished stepping down.");
     }
   }
@@ -372,15 +373,15 @@ public final class Promotion {
    */
   public void tick(LogStatus status, boolean vipMayBeOnThisHost) {
     if (leads
-        && wasElectedWhileIneligibleToLead()
+        && wasElectedAsWitnessOrInMaintenanceMode()
         && !mustNotLead.getAsBoolean()
-        && !gate.isClosed()) {
+        && !gate.isShuttingDown()) {
       // This member won the election while in maintenance mode and skipped the promotion.
       // Maintenance mode ended before another member took over, so start the promotion now.
       publishState(NodeState.FOLLOWER);
       startPromotion();
     }
-    gate.update(status, vipMayBeOnThisHost);
+    gate.updateQuorumAndVipConditions(status, vipMayBeOnThisHost);
     restoreRecordsAndAdvancePromotion();
   }
 
@@ -392,7 +393,7 @@ public final class Promotion {
       return;
     }
     sinks.startRestoringRecordsInConfiguredOrder();
-    if (!verified && ensureServicesStartedAndCheckIfReady(now) && sinks.areAllSinksWritten()) {
+    if (!verified && ensureServicesStartedAndCheckIfReady(now) && sinks.areAllRecordsRestored()) {
       verified = true;
       String outcome = describePromotionOutcome(sinks.countUnrestoredRecords());
       if (state.currentState() == NodeState.WRITING) {
@@ -413,7 +414,7 @@ public final class Promotion {
           ingests
               ? "This leader is now replicating its local changes."
               : "This leader has paused the replication of its local changes, because "
-                  + gate.blockedReason()
+                  + gate.explainWhyIngestIsBlocked()
                   + ".");
     }
   }
@@ -454,7 +455,7 @@ public final class Promotion {
   }
 
   private void publishState(NodeState next) {
-    state.publish(next, leadershipInfo());
+    state.setStateAndNotifyListener(next, leadershipInfo());
   }
 
   private PromotionState.LeadershipInfo leadershipInfo() {

@@ -81,14 +81,14 @@ public final class PromotionState {
     boolean minor =
         next == NodeState.ELECTED || next == NodeState.CAUGHT_UP || next == NodeState.FOLLOWER;
     log.atLevel(minor ? Level.DEBUG : Level.INFO).log("{} ({})", why, next);
-    publish(next, leadership);
+    setStateAndNotifyListener(next, leadership);
   }
 
   /**
    * Sets the state, makes it visible to other threads, and runs the change callback. Does not
    * validate or log the transition.
    */
-  void publish(NodeState next, LeadershipInfo leadership) {
+  void setStateAndNotifyListener(NodeState next, LeadershipInfo leadership) {
     LeaderTerm leaderTerm = leadership.leaderTerm();
     view =
         new PromotionSnapshot(

@@ -54,7 +54,8 @@ final class VipHoldDown {
    * @param causedByLeaderChange whether a change of leader explains the VIP's move; such a move
    *     does not count as flapping
    */
-  void recordVipLocation(boolean vipIsOnThisHost, boolean causedByLeaderChange, long nowNanos) {
+  void updateHoldDownFromVipLocation(
+      boolean vipIsOnThisHost, boolean causedByLeaderChange, long nowNanos) {
     while (!recentMoveTimes.isEmpty() && nowNanos - recentMoveTimes.getFirst() > window) {
       recentMoveTimes.removeFirst();
     }

@@ -65,7 +65,7 @@ public final class VipHolderHandover {
   }
 
   /** Returns whether this member leads but must not take the VIP from its holder yet. */
-  public boolean mustWaitBeforeTakingVipFromHolder(
+  public boolean mustLeaderLeaveVipOnPeerForNow(
       PromotionState.PromotionSnapshot view, VipWatch vip) {
     Duration window = holderReachable ? WINDOW.multipliedBy(2) : WINDOW;
     Duration wait = transfer.isDone() ? window : config.promotion().deadline();
@@ -78,9 +78,10 @@ public final class VipHolderHandover {
   }
 
   /** Starts a handover to the VIP holder if that member is healthy, at most once per term. */
-  public void tick(PromotionState.PromotionSnapshot view, VipWatch vip, MemberReadiness own) {
+  public void handOverIfVipHolderIsHealthy(
+      PromotionState.PromotionSnapshot view, VipWatch vip, MemberReadiness own) {
     long term = raft.status().term();
-    if (term == transferTerm || !mustWaitBeforeTakingVipFromHolder(view, vip)) {
+    if (term == transferTerm || !mustLeaderLeaveVipOnPeerForNow(view, vip)) {
       holderReachable = false;
       return;
     }

@@ -11,22 +11,22 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.admin.FarmNameValidator;
-import io.ssyncd.node.admin.LocalClearApplier;
+import io.ssyncd.node.admin.LocalClearCommandExecutor;
 import io.ssyncd.node.admin.OperatorCommandExecutor;
 import io.ssyncd.node.admin.OperatorCommands;
-import io.ssyncd.node.admin.OperatorWriteExecutor;
 import io.ssyncd.node.admin.PurgeCoordinator;
 import io.ssyncd.node.admin.PurgeLogCompactor;
 import io.ssyncd.node.admin.RecordImportFactory;
-import io.ssyncd.node.admin.SnapshotSaveRestore;
+import io.ssyncd.node.admin.ReplicatedStateBackupAndRestore;
+import io.ssyncd.node.admin.WriteCommandExecutor;
 import io.ssyncd.node.base.DataDirectory;
 import io.ssyncd.node.base.MaintenanceModeFlag;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.base.ReplicaFreshness;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.LeaderClockOffset;
-import io.ssyncd.node.clock.LocalTimeTableView;
 import io.ssyncd.node.diff.TableDiffs;
 import io.ssyncd.node.feed.FollowerTrafficDetector;
 import io.ssyncd.node.feed.LeaderFeeds;
@@ -36,7 +36,7 @@ import io.ssyncd.node.feed.StandbyProxyMarker;
 import io.ssyncd.node.feed.StandbySyncScheduler;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.history.Histories;
-import io.ssyncd.node.ingest.TableLimits;
+import io.ssyncd.node.ingest.RecordCountLimiter;
 import io.ssyncd.node.leader.EmptyClusterCheck;
 import io.ssyncd.node.leader.HandoverPrecheck;
 import io.ssyncd.node.leader.LeaderLeaseRenewer;
@@ -44,11 +44,11 @@ import io.ssyncd.node.leader.LeaderTermFactory;
 import io.ssyncd.node.leader.LeadershipTransferCoordinator;
 import io.ssyncd.node.leader.LeadershipTransferDelayer;
 import io.ssyncd.node.leader.Promotion;
-import io.ssyncd.node.leader.QuorumLossRecovery;
+import io.ssyncd.node.leader.QuorumLossSessionRecovery;
 import io.ssyncd.node.leader.VipHolderHandover;
 import io.ssyncd.node.leader.VipHolderLeadershipRequester;
 import io.ssyncd.node.members.ClusterMemberView;
-import io.ssyncd.node.members.MemberDifferences;
+import io.ssyncd.node.members.MembershipMismatchCheck;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.SuccessorSelector;
 import io.ssyncd.node.members.UpgradeGate;
@@ -92,7 +92,7 @@ public final class NodeComponents {
   public final MaintenanceModeFlag maintenanceMode;
   private volatile LogConfig configuredMembership;
   final NodeThreads threads;
-  final TableLimits limits;
+  final RecordCountLimiter limits;
   public final LocalFeedRegistry feeds;
   final Promotion promotion;
   final LeaderLeaseRenewer lease;
@@ -108,22 +108,22 @@ public final class NodeComponents {
   final UpgradeGate gate;
   final ClusterServiceRegistry services;
   public final ReplicaConsistencyChecker digests;
-  public final SnapshotSaveRestore snapshots;
+  public final ReplicatedStateBackupAndRestore snapshots;
   public final LeadershipTransferCoordinator transfers;
-  public final LeadershipControl leadershipControl;
+  public final HandoverAndMaintenanceCommands leadershipControl;
   final VipHolderLeadershipRequester vipFollower;
   final VipHolderHandover vipHolderHandover;
   final NodeThreadWatchdog stallWatch;
-  final QuorumLossRecovery recovery;
+  final QuorumLossSessionRecovery recovery;
   public final LeaderTermFactory leaderTerms;
   public final RecordImportFactory imports;
   final Proposer proposer;
   public final OperatorCommands operatorCommands;
-  public final LocalClearApplier clears;
+  public final LocalClearCommandExecutor clears;
   final PurgeLogCompactor purgeCompactor;
   public final PurgeCoordinator purges;
   final ReplicaFreshness freshness;
-  public final OperatorWriteExecutor writes;
+  public final WriteCommandExecutor writes;
   final FollowerTrafficDetector followerTraffic = new FollowerTrafficDetector();
   public final NodeStatusAssembler status;
   final NodeChangeNotifier changes;
@@ -164,7 +164,7 @@ public final class NodeComponents {
     this.maintenanceMode = new MaintenanceModeFlag(config.dataDirectory());
     this.threads = NodeThreads.of(config.name());
     NodeLoop loop = threads.node();
-    this.limits = new TableLimits(config.limits(), table);
+    this.limits = new RecordCountLimiter(config.limits(), table);
     this.feeds =
         new LocalFeedRegistry(
             config.witness() ? List.of() : config.feeds(),
@@ -186,16 +186,17 @@ public final class NodeComponents {
             config.name(),
             isVipExpectedToFollowLeader(config),
             services::totalReplicationLagOf);
-    this.gate = new UpgradeGate(members, table, services.all().keySet());
+    this.gate = new UpgradeGate(members, table, services.servicesByCode().keySet());
     this.proposer = new Proposer(raft, table, gate, loop, tuning);
     this.leaderClockOffset = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);
-    TableView toWrite = new LocalTimeTableView(table, leaderClockOffset::leaderClockAheadOfLocalMs);
+    TableView toWrite =
+        new ClockAdjustedTableView(table, leaderClockOffset::leaderClockAheadOfLocalMs);
     raft.preferHeirs(successors.raftMemberPreferenceOrder());
     this.purgeCompactor = new PurgeLogCompactor(raft);
     this.purges = new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor);
     this.digests =
         new ReplicaConsistencyChecker(proposer, table, members, loop, tuning, config.digestEvery());
-    this.snapshots = new SnapshotSaveRestore(config, limits, table, proposer);
+    this.snapshots = new ReplicatedStateBackupAndRestore(config, limits, table, proposer);
     this.transfers =
         new LeadershipTransferCoordinator(
             config, tuning, loop, raft, members, successors, services);
@@ -223,11 +224,11 @@ public final class NodeComponents {
             table,
             () -> config.witness() || maintenanceMode.isEnabled(),
             leaderTerms,
-            this::onStateChanged);
+            this::onPromotionStateChanged);
     this.imports = new RecordImportFactory(config.name(), loop, promotion, raft, table);
     this.freshness = new ReplicaFreshness(directory);
     this.writes =
-        new OperatorWriteExecutor(
+        new WriteCommandExecutor(
             config,
             proposer,
             raft,
@@ -236,9 +237,9 @@ public final class NodeComponents {
             freshness,
             promotion::leaderTerm,
             () -> loop.execute(this::onRecordsRestoredWithoutQuorum));
-    this.clears = new LocalClearApplier(raft, feeds, loop);
+    this.clears = new LocalClearCommandExecutor(raft, feeds, loop);
     this.recovery =
-        new QuorumLossRecovery(
+        new QuorumLossSessionRecovery(
             config,
             tuning,
             loop,
@@ -252,7 +253,7 @@ public final class NodeComponents {
         new LeadershipTransferDelayer(
             config.name(), loop, raft, members, recovery::needsLeadershipToReplicateSessions);
     this.leadershipControl =
-        new LeadershipControl(
+        new HandoverAndMaintenanceCommands(
             config, transferDelay, transfers, maintenanceMode, this::onMaintenanceModeChanged);
     this.unrestorableRecords = new UnrestorableRecordsCheck(config, table, feeds);
     this.readiness =
@@ -341,7 +342,7 @@ public final class NodeComponents {
             raft,
             table,
             leaderClockOffset::leaderClockAheadOfLocalMs,
-            () -> gate.mayPropose(UpgradeGate.LABELS),
+            () -> gate.mayProposeEntriesOfFormat(UpgradeGate.LABELS),
             vipMonitor,
             promotion::leaderFeedsOfCurrentTerm,
             new SessionMerge.ForwardingThreads(loop, threads.ingest(), threads.vipPoller()));
@@ -390,7 +391,7 @@ public final class NodeComponents {
             () -> {
               standbySync.reconfigure(next.materialise());
               if (!config.witness()) {
-                feeds.reconfigure(next.feeds(), endpointFactories, shouldReopen);
+                feeds.applyReloadedConfiguration(next.feeds(), endpointFactories, shouldReopen);
               }
             });
   }
@@ -408,15 +409,17 @@ public final class NodeComponents {
   // circular dependencies between the components.
 
   private Readiness readinessToHoldVip() {
-    return vipMonitor.readiness(track.currentTrackFileValue()).worseOf(track.readiness());
+    return vipMonitor
+        .readinessToTakeVip(track.currentTrackFileValue())
+        .worseOf(track.readinessToWriteTrackFile());
   }
 
   private void onVipMoved() {
     dispatcher.onVipMoved();
   }
 
-  private void onStateChanged() {
-    dispatcher.onStateChanged();
+  private void onPromotionStateChanged() {
+    dispatcher.onPromotionStateChanged();
   }
 
   private void onMaintenanceModeChanged() {
@@ -437,7 +440,7 @@ public final class NodeComponents {
 
   /** Returns a warning if the Raft membership differs from the configured members, or null. */
   @Nullable Warning membershipMismatchWarning() {
-    return MemberDifferences.membershipMismatchWarning(configuredMembership, raft.members())
+    return MembershipMismatchCheck.membershipMismatchWarning(configuredMembership, raft.members())
         .orElse(null);
   }
 
@@ -450,11 +453,11 @@ public final class NodeComponents {
     return new NodeStatus.AddressStatus(
         trackValue == null ? null : trackValue.value(),
         trackValue == null ? null : trackValue.why(),
-        vipMonitor.vipWatch().locationName(),
+        vipMonitor.vipWatch().vipLocationName(),
         vipMonitor.vrrpInstanceStates(),
         vipFollower.vipMoveCount(),
-        vipMonitor.parsedLineCount(),
-        vipMonitor.malformedLineCount());
+        vipMonitor.parsedNotificationCount(),
+        vipMonitor.malformedNotificationCount());
   }
 
   /**

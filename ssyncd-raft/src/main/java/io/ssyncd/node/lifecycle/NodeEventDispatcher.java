@@ -51,7 +51,7 @@ public final class NodeEventDispatcher {
    */
   public void initializeBeforeRaftLogStarts() {
     components.table.onApplied(
-        new LeaderOrCommandEntryListener(
+        new LeaderChangeOrCommandListener(
             components.threads.node(), this::applyLeadershipAndFarmStartStopChanges));
     components.table.onApplied(components.clears);
     components.table.onApplied(components.purgeCompactor);
@@ -59,7 +59,7 @@ public final class NodeEventDispatcher {
     components.table.onApplied(components.merge);
     components.table.onApplied(components.diffs.listener());
     components.raft.answer(
-        components.services.createServiceRequestRouter(
+        components.services.createRouterOfPeerRequestsToServices(
             components.merge.createMergeRequestHandler(components.diffs)));
     components.services.start(
         components.raft,
@@ -68,7 +68,7 @@ public final class NodeEventDispatcher {
         components.members,
         components.table);
     components.vipMonitor.start();
-    components.recovery.detectSessionsThatPredateCluster();
+    components.recovery.markSessionsUnreplicatedIfClusterIsEmpty();
     components.track.start(components.tuning.trackFileInterval());
     components.threads.node().execute(components.changes::notifyIfStateChanged);
   }
@@ -80,7 +80,7 @@ public final class NodeEventDispatcher {
     NodeLoop loop = components.threads.node();
     if (!components.config.witness()) {
       loop.execute(components.feeds::reconcileEndpointsWithReplicationState);
-      components.clears.requestStartupReadBarrier();
+      components.clears.determineCommitIndexAtStartup();
       loop.scheduleRepeating(FEED_REOPEN_INTERVAL, components.feeds::retryFailedOpens);
     }
     Duration tick = components.config.log().electionTimeout().dividedBy(5);
@@ -95,7 +95,8 @@ public final class NodeEventDispatcher {
     components
         .threads
         .persistence()
-        .scheduleRepeating(components.tuning.vipPollInterval(), components.freshness::saveIfDue);
+        .scheduleRepeating(
+            components.tuning.vipPollInterval(), components.freshness::saveLastUpToDateTimeIfDue);
   }
 
   /**
@@ -164,7 +165,7 @@ public final class NodeEventDispatcher {
   }
 
   /** Notifies the listeners, keepalived and the other members of a new promotion state. */
-  void onStateChanged() {
+  void onPromotionStateChanged() {
     if (components.promotion.isLeader()) {
       // Remember immediately that this member was the leader, because the periodic leader check
       // could miss a very short term.
@@ -201,21 +202,22 @@ public final class NodeEventDispatcher {
     if (components.config.witness()) {
       components.transfers.handOverAsWitnessOrInMaintenanceMode(promotion.isLeader());
     } else if (components.maintenanceMode.isEnabled()) {
-      components.transfers.updateReadinessWithoutTransferringLeadership(readiness);
+      components.transfers.recordOwnReadinessWithoutHandover(readiness);
       components.transfers.handOverAsWitnessOrInMaintenanceMode(promotion.isLeader());
     } else {
-      components.transfers.handOverToVipHolder(isLeadingWithoutVip(), readiness);
+      components.transfers.handOverToVipHolderAfterHoldDown(isLeadingWithoutVip(), readiness);
       components.transfers.handOverIfNotReady(promotion.isLeader(), readiness);
       if (!closing) {
         // Ignore the VIP if keepalived was killed: the address then stays on the interface,
         // although traffic goes to another host.
         components.vipFollower.tick(
             now, vip.holdsVip() && !components.vipMonitor.isKeepalivedUnexpectedlyStopped());
-        components.vipHolderHandover.tick(promotion.stateSnapshot(), vip, readiness);
+        components.vipHolderHandover.handOverIfVipHolderIsHealthy(
+            promotion.stateSnapshot(), vip, readiness);
         components.recovery.tick(
             now,
             promotion.stateSnapshot(),
-            components.successors.isMoreReadyForFailoverThanThisMember(now.leader(), readiness),
+            components.successors.isPeerSaferFailoverTargetThanThisMember(now.leader(), readiness),
             components.track.hasRestoredRecordsWithoutQuorum(),
             this::whenLocalChangesCommitted);
       }
@@ -260,8 +262,9 @@ public final class NodeEventDispatcher {
   }
 
   private void refreshClusterViewAndPublishStatus() {
-    components.members.recordCommitIndexAndLeader(components.raft.status());
-    components.leaderClockOffset.update(components.members.listMembers(), components.config.name());
+    components.members.sampleCommitIndexAndRememberLeader(components.raft.status());
+    components.leaderClockOffset.updateClockOffsetEstimates(
+        components.members.listMembers(), components.config.name());
     logMembershipChanges();
     boolean leads = components.promotion.isLeader();
     components.followerTraffic.sampleTrafficAndUpdateWarning(
@@ -270,14 +273,15 @@ public final class NodeEventDispatcher {
     if (!leads) {
       copyBackendStatesFromLeader();
     }
-    copyConfigDigestsFromLeader();
+    passLeaderConfigDigestsToLocalEndpoints();
     // Publish only freshly computed readiness. Before a leader with a fault hands over, it waits
     // briefly to see whether the other members report the same fault, and an outdated report would
     // mislead it.
     components.readiness.recompute();
     components.statusPublisher.publish();
     components.readinessLog.logChanges(
-        components.members.readinessByMember(components.readiness.reportedReadiness()));
+        components.members.readinessByMember(
+            components.readiness.readinessIncludingClusterWideProblems()));
     components.digests.tick(leads);
     components.diffs.tick();
   }
@@ -302,7 +306,7 @@ public final class NodeEventDispatcher {
    * endpoint compares it with the digest of its own configuration. If the digests are equal, a
    * backend that is missing on this host is missing on the leader too.
    */
-  private void copyConfigDigestsFromLeader() {
+  private void passLeaderConfigDigestsToLocalEndpoints() {
     String leader = components.raft.status().leader();
     for (ClusterMemberView.MemberInfo known : components.members.listMembers()) {
       MemberStatusMessage statusMessage = known.statusMessage();
@@ -327,8 +331,8 @@ public final class NodeEventDispatcher {
     lastLeader = leader == null ? lastLeader : leader;
     for (LocalFeed local : components.feeds.feedsIncludingThoseThatFailedToOpen()) {
       if (left) {
-        local.health().resetToIdleIfInState(SinkState.FAILED);
-        local.health().resetToIdleIfInState(SinkState.PARTIAL);
+        local.health().resetToIdleIfCurrentStateIs(SinkState.FAILED);
+        local.health().resetToIdleIfCurrentStateIs(SinkState.PARTIAL);
       }
       local.recheckHealth(components.table, System.nanoTime());
     }

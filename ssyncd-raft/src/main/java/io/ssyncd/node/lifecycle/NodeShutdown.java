@@ -81,7 +81,7 @@ public final class NodeShutdown {
    */
   public void handOverVip() {
     Optional<String> successor = components.successors.findBestSuccessor();
-    if (!components.track.isKeepingVipForSuccessor() || successor.isEmpty()) {
+    if (!components.track.isKeepingVipUntilNextLeaderIsReady() || successor.isEmpty()) {
       return;
     }
     CompletableFuture<Void> transfer =
@@ -99,8 +99,9 @@ public final class NodeShutdown {
             List.of(MAX_HANDOVER_WAIT, components.track.maxTimeToKeepVipAfterStepDown()));
     boolean ended =
         awaitCondition(
-            () -> !components.track.mayStillBeKeepingVip() || failed.getAsBoolean(), timeout);
-    if (!ended || components.track.mayStillBeKeepingVip()) {
+            () -> !components.track.mayHoldVipWithEnoughPriorityToKeepIt() || failed.getAsBoolean(),
+            timeout);
+    if (!ended || components.track.mayHoldVipWithEnoughPriorityToKeepIt()) {
       log.warn("No other member has taken the VIP yet. This member stops anyway.");
     } else if (!awaitCondition(
         () -> components.merge.queues().stream().allMatch(q -> q.depth() == 0), STEP_TIMEOUT)) {
@@ -134,7 +135,7 @@ public final class NodeShutdown {
     components.writes.close();
     components.diffs.close();
     stopReplicatingFarmsAndKernelTables();
-    resetTrackFile();
+    writeFinalTrackValueAndRemoveHeartbeatFile();
     components.threads.close();
     components.vipMonitor.close();
     if (!components.threads.persistence().awaitTermination(STEP_TIMEOUT)) {
@@ -166,7 +167,7 @@ public final class NodeShutdown {
    * exited, and removes the heartbeat file. Both run on the track file's writer thread, and the
    * wait has a timeout because the disk may hang.
    */
-  private void resetTrackFile() {
+  private void writeFinalTrackValueAndRemoveHeartbeatFile() {
     CompletableFuture<Void> fileReset = new CompletableFuture<>();
     components
         .threads

@@ -65,7 +65,7 @@ final class NodeThreadWatchdog {
 
   void start() {
     if (!components.config.witness()) {
-      components.threads.node().scheduleRepeating(INTERVAL, this::recordHeartbeat);
+      components.threads.node().scheduleRepeating(INTERVAL, this::recordNodeThreadHeartbeat);
       components.threads.vipPoller().scheduleRepeating(INTERVAL, this::checkForStall);
     }
   }
@@ -77,7 +77,7 @@ final class NodeThreadWatchdog {
     }
   }
 
-  private void recordHeartbeat() {
+  private void recordNodeThreadHeartbeat() {
     missed.set(0);
     HeartbeatFile file = heartbeat;
     if (file != null && writeQueued.compareAndSet(false, true)) {

@@ -111,7 +111,7 @@ public final class ClusterMemberView {
       return Duration.ofMillis(Math.max(0, itsNowMs - statusMessage.startedMs()));
     }
 
-    FarmHealth legacyFarmHealth() {
+    FarmHealth reportedFarmHealth() {
       return statusMessage == null ? FarmHealth.GOOD : statusMessage.health();
     }
   }
@@ -128,7 +128,7 @@ public final class ClusterMemberView {
   }
 
   /** Records the current commit index and leader. Call several times a second. */
-  public synchronized void recordCommitIndexAndLeader(LogStatus status) {
+  public synchronized void sampleCommitIndexAndRememberLeader(LogStatus status) {
     if (samples.size() == SAMPLES) {
       samples.removeFirst();
     }
@@ -212,7 +212,7 @@ public final class ClusterMemberView {
   }
 
   private static boolean reportsConnectivityOutage(MemberReadiness member) {
-    return member.get(MemberReadiness.CLUSTER).impact() == Readiness.Impact.OUTAGE;
+    return member.readinessFor(MemberReadiness.CLUSTER).impact() == Readiness.Impact.OUTAGE;
   }
 
   /**
@@ -233,7 +233,7 @@ public final class ClusterMemberView {
             "the member applies the Raft log " + lagMs + " ms later than the leader does",
             0,
             Duration.ofMillis(lagMs));
-    return its.with(MemberReadiness.DAEMON, its.get(MemberReadiness.DAEMON).worseOf(late));
+    return its.with(MemberReadiness.DAEMON, its.readinessFor(MemberReadiness.DAEMON).worseOf(late));
   }
 
   /**
@@ -249,9 +249,9 @@ public final class ClusterMemberView {
 
   /**
    * Determines whether this host is expected to have an {@linkplain
-   * io.ssyncd.node.Endpoint#optionalHostFeatures optional setup feature}, such as a source NAT
-   * rule. The feature is expected if another member is the leader and has it, or if all other
-   * reachable balancers have it.
+   * io.ssyncd.node.Endpoint#presenceOfOptionalHostFeatures optional setup feature}, such as a
+   * source NAT rule. The feature is expected if another member is the leader and has it, or if all
+   * other reachable balancers have it.
    *
    * @return a member that has the feature, or empty if this host is not expected to have it
    */
@@ -295,7 +295,7 @@ public final class ClusterMemberView {
       lagMs = replicationLagMs(status.appliedIndex(), Duration.ZERO);
     } else if (memberInfo.statusMessage() != null) {
       applied = memberInfo.statusMessage().appliedIndex();
-      lagEntries = Math.max(0, commitIndexAsOf(statusMaxAge) - applied);
+      lagEntries = Math.max(0, commitIndexSampledAtLeastThisLongAgo(statusMaxAge) - applied);
       lagMs = replicationLagMs(applied, statusMaxAge);
     }
     return new NodeStatus.MemberStatus(
@@ -419,7 +419,7 @@ public final class ClusterMemberView {
     return time.toNanos() / 1e6;
   }
 
-  private synchronized long commitIndexAsOf(Duration timeAgo) {
+  private synchronized long commitIndexSampledAtLeastThisLongAgo(Duration timeAgo) {
     long then = System.nanoTime() - timeAgo.toNanos();
     long index = 0;
     for (CommitIndexSample sample : samples) {

@@ -34,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  *     Endpoint#maintenance}
  * @param services the status messages of the cluster services, by service code
  * @param readiness what a failover to the member would cost
- * @param parts the {@linkplain Endpoint#optionalHostFeatures optional parts} that the host has
+ * @param parts the {@linkplain Endpoint#presenceOfOptionalHostFeatures optional parts} that the
+ *     host has
  * @param release the software version, such as {@code 1.1.0}; null if not reported
  */
 public record MemberStatusMessage(

@@ -75,7 +75,7 @@ record MemberWarnings(
       }
     }
     maintenanceWarnings(members).forEach(all::add);
-    warningsForPeersThatWouldRefuseSessions().forEach(all::add);
+    warningsForPeersWhosePoundWouldRefuseSessions().forEach(all::add);
     buildWarningsForPeersUnableToTakeVip().forEach(all::add);
     duplicateVipWarning().ifPresent(all::add);
     all.addAll(configMismatchWarnings());
@@ -94,7 +94,7 @@ record MemberWarnings(
     }
     readiness
         .without(MemberReadiness.MAINTENANCE)
-        .problems()
+        .resourcesUnreadyDueToFault()
         .forEach(
             (subject, its) ->
                 to.add(
@@ -102,8 +102,8 @@ record MemberWarnings(
                         ReadinessChangeLogger.describeProblem(member.name(), subject, its),
                         WarningField.MEMBER.withValue(member.name()),
                         WarningField.SUBJECT.withValue(subject),
-                        WarningField.STATE.withValue(its.state().externalName()),
-                        WarningField.IMPACT.withValue(its.impact().externalName()))));
+                        WarningField.STATE.withValue(its.state().jsonName()),
+                        WarningField.IMPACT.withValue(its.impact().jsonName()))));
   }
 
   private Stream<Warning> maintenanceWarnings(List<NodeStatus.MemberStatus> members) {
@@ -133,13 +133,13 @@ record MemberWarnings(
    * Warns about other members whose Pound would refuse replicated sessions after a failover. This
    * member is left out, because its own Pound checks produce more detailed warnings.
    */
-  private Stream<Warning> warningsForPeersThatWouldRefuseSessions() {
+  private Stream<Warning> warningsForPeersWhosePoundWouldRefuseSessions() {
     return peers.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
         .filter(
             known ->
                 !known
-                    .legacyFarmHealth()
+                    .reportedFarmHealth()
                     .farmsWithProblem(FarmHealth.FarmProblemType.UNPREPARED)
                     .isEmpty())
         .map(
@@ -151,7 +151,7 @@ record MemberWarnings(
                         + String.join(
                             ", ",
                             known
-                                .legacyFarmHealth()
+                                .reportedFarmHealth()
                                 .farmsWithProblem(FarmHealth.FarmProblemType.UNPREPARED))
                         + ", and those clients would get new backends. Make sure that pound.cfg is"
                         + " equal on all members, then restart that Pound.",
@@ -161,7 +161,7 @@ record MemberWarnings(
   private Stream<Warning> buildWarningsForPeersUnableToTakeVip() {
     return peers.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
-        .filter(known -> known.legacyFarmHealth().problems().containsKey(FarmHealth.VIP))
+        .filter(known -> known.reportedFarmHealth().problems().containsKey(FarmHealth.VIP))
         .map(
             known ->
                 WarningCatalogue.VIP_REFUSED.createWarning(
@@ -219,7 +219,8 @@ record MemberWarnings(
                             .reduce((a, b) -> a + " versus " + b)
                             .orElse("")
                         + ".",
-                    WarningField.SUBJECT.withValue(WarningSubjectNames.ofFeed(Feed.farm(farm)))));
+                    WarningField.SUBJECT.withValue(
+                        WarningSubjectNames.subjectForFeed(Feed.farm(farm)))));
           }
         });
     return all;

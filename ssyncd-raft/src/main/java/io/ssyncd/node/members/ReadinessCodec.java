@@ -66,16 +66,20 @@ final class ReadinessCodec {
     List<String> subjects = new ArrayList<>(readiness.subjects().keySet());
     subjects.sort(
         Comparator.comparing((String subject) -> subject.equals(MemberReadiness.MAINTENANCE))
-            .thenComparing(subject -> readiness.get(subject).isProblem())
-            .thenComparing(subject -> readiness.get(subject).impact())
+            .thenComparing(subject -> readiness.readinessFor(subject).isProblem())
+            .thenComparing(subject -> readiness.readinessFor(subject).impact())
             .reversed());
     ByteBuffer to = ByteBuffer.allocate(MAX_BYTES);
     int next = 0;
     for (; next < subjects.size() && to.remaining() >= 2 * MAX_SUBJECT_BYTES; next++) {
-      putResourceReadiness(to, subjects.get(next), readiness.get(subjects.get(next)));
+      putResourceReadiness(to, subjects.get(next), readiness.readinessFor(subjects.get(next)));
     }
     List<Readiness> omitted =
-        subjects.stream().skip(next).map(readiness::get).filter(Readiness::isProblem).toList();
+        subjects.stream()
+            .skip(next)
+            .map(readiness::readinessFor)
+            .filter(Readiness::isProblem)
+            .toList();
     if (!omitted.isEmpty()) {
       String reason =
           omitted.size() + " more checks failed; run ssyncdctl status on that member to list them";

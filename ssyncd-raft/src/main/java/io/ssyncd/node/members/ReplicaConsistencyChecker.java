@@ -93,7 +93,7 @@ public final class ReplicaConsistencyChecker {
     return latestReport;
   }
 
-  private DigestReport buildReport(long minLogIndex) {
+  private DigestReport compareLastReportedDigests(long minLogIndex) {
     return DigestComparison.of(
         members.listMembers().stream()
             .map(
@@ -107,7 +107,7 @@ public final class ReplicaConsistencyChecker {
         minLogIndex);
   }
 
-  public static @Nullable Warning digestMismatchWarning(DigestReport report) {
+  public static @Nullable Warning warningIfReplicasDiffer(DigestReport report) {
     return report.differs()
         ? WarningCatalogue.DIGEST_DIFFERS.createWarning(
             "The replicated state differs between members at log index "
@@ -152,7 +152,7 @@ public final class ReplicaConsistencyChecker {
    */
   private DigestReport compareDigestsAndUpdateLatestReport() {
     DigestReport before = latestReport;
-    DigestReport now = buildReport(0);
+    DigestReport now = compareLastReportedDigests(0);
     boolean settled =
         now.members().stream()
             .filter(member -> DigestComparison.hasDiverged(before, member.name()))
@@ -223,8 +223,8 @@ public final class ReplicaConsistencyChecker {
 
   private void awaitDigestsFromAllMembers(
       long index, long deadlineNanos, CompletableFuture<DigestReport> done) {
-    DigestReport report = buildReport(index);
-    if (!DigestComparison.isAnyMemberDigestOutstanding(report, index)
+    DigestReport report = compareLastReportedDigests(index);
+    if (!DigestComparison.hasReachableMemberYetToReportDigest(report, index)
         || System.nanoTime() - deadlineNanos >= 0) {
       done.complete(report);
     } else {

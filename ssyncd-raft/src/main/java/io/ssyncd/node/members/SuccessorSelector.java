@@ -95,7 +95,7 @@ public final class SuccessorSelector {
    *
    * @param ownReadiness this member's readiness for a failover
    */
-  public boolean isMoreReadyForFailoverThanThisMember(
+  public boolean isPeerSaferFailoverTargetThanThisMember(
       @Nullable String member, MemberReadiness ownReadiness) {
     return !self.equals(member)
         && members

@@ -50,14 +50,14 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   private final SessionTable table;
   private final SortedSet<Integer> supportedFormats;
   private final long begunNanos = System.nanoTime();
-  private final Map<Integer, CachedFormatSupport> cachedChecks = new HashMap<>();
+  private final Map<Integer, CachedEntryFormatCheck> cachedChecks = new HashMap<>();
   private long epoch = -1;
 
   /**
    * The cached answer to whether log entries of one format may be proposed. Discarded when a new
    * leadership period (epoch) starts.
    */
-  private record CachedFormatSupport(boolean proposalsAllowed, long checkedAtNanos) {}
+  private record CachedEntryFormatCheck(boolean proposalsAllowed, long checkedAtNanos) {}
 
   /**
    * @param services the codes of this member's cluster services, such as file sets and datasets
@@ -87,18 +87,18 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
    * is too old to read them.
    */
   public boolean mayPropose(Kind kind) {
-    return kind.isReadByAll() || mayPropose(kind.code());
+    return kind.isReadByAll() || mayProposeEntriesOfFormat(kind.code());
   }
 
   /** Returns whether log entries of the given format may be proposed. */
-  public synchronized boolean mayPropose(int formatCode) {
+  public synchronized boolean mayProposeEntriesOfFormat(int formatCode) {
     long now = table.epoch();
     if (now != epoch) {
       epoch = now;
       cachedChecks.clear();
     }
     long at = System.nanoTime();
-    CachedFormatSupport before = cachedChecks.get(formatCode);
+    CachedEntryFormatCheck before = cachedChecks.get(formatCode);
     if (before != null
         && (before.proposalsAllowed()
             || at - before.checkedAtNanos() < RECHECK_INTERVAL.toNanos())) {
@@ -108,7 +108,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
     boolean open =
         members.membersNotKnownToSupportLogFormat(formatCode).isEmpty()
             || mayScanState && doesReplicatedStateUseFormat(formatCode);
-    cachedChecks.put(formatCode, new CachedFormatSupport(open, at));
+    cachedChecks.put(formatCode, new CachedEntryFormatCheck(open, at));
     return open;
   }
 
@@ -135,7 +135,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   @Override
   public void requireSupportedByAllMembers(byte[] entry) throws LogUnavailableException {
     for (int formatCode : EntryCodec.forms(entry)) {
-      if (!mayPropose(formatCode)) {
+      if (!mayProposeEntriesOfFormat(formatCode)) {
         String why =
             Kind.isCode(formatCode)
                 ? Kind.ofCode(formatCode).word()
@@ -171,7 +171,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
             inGracePeriod && formatCode == LABELS
                     || !isLeader
                     || !doesLeaderWantToProposeFormat(formatCode)
-                    || mayPropose(formatCode)
+                    || mayProposeEntriesOfFormat(formatCode)
                 ? members.membersKnownNotToSupportLogFormat(formatCode)
                 : members.membersNotKnownToSupportLogFormat(formatCode);
     return supportedFormats.headSet(EntryCodec.FIRST_SERVICE).stream()

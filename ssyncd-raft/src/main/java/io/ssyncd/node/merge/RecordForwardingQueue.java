@@ -3,8 +3,8 @@ package io.ssyncd.node.merge;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.feed.LocalChangeForwardingSwitch;
 import io.ssyncd.node.feed.LocalFeed;
-import io.ssyncd.node.feed.StandbyForwardingSwitch;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  *   <li>{@code pending} then holds each record until a leader acknowledges it.
  * </ul>
  */
-final class RecordForwardingQueue implements StandbyForwardingSwitch.ForwardingQueue {
+final class RecordForwardingQueue implements LocalChangeForwardingSwitch.ForwardingQueue {
   /**
    * How long a collected session is kept while this member has not yet detected the VIP's arrival.
    */
@@ -77,7 +77,7 @@ final class RecordForwardingQueue implements StandbyForwardingSwitch.ForwardingQ
   }
 
   @Override
-  public void requeue(SessionRecord record) {
+  public void requeueForForwardingToLeader(SessionRecord record) {
     warnOnceIfSendQueueIsFull(pending.putIfNewer(record));
     wake.run();
   }
@@ -166,7 +166,7 @@ final class RecordForwardingQueue implements StandbyForwardingSwitch.ForwardingQ
   }
 
   @Override
-  public boolean allMembersSupportServiceLabels() {
+  public boolean allMembersSupportPoundServiceLabels() {
     return readsLabels.getAsBoolean();
   }
 

@@ -8,7 +8,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
-import io.ssyncd.node.clock.LocalTimeTableView;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.vip.LocalVipMonitor;
@@ -100,7 +100,7 @@ public final class SessionMerge implements StatusPart, TableListener {
       ForwardingThreads threads) {
     this.self = self;
     this.raft = raft;
-    this.table = new LocalTimeTableView(table, aheadMs);
+    this.table = new ClockAdjustedTableView(table, aheadMs);
     this.aheadMs = aheadMs;
     this.readsLabels = readsLabels;
     this.vipMonitor = vipMonitor;
@@ -226,11 +226,11 @@ public final class SessionMerge implements StatusPart, TableListener {
     if (vipMonitor.vipWatch().mayHoldVip()) {
       scheduleForwarding();
     } else if (vipPollScheduled.compareAndSet(false, true)) {
-      threads.vipPoller().execute(this::pollVip);
+      threads.vipPoller().execute(this::pollVipLocationAndScheduleForwarding);
     }
   }
 
-  private void pollVip() {
+  private void pollVipLocationAndScheduleForwarding() {
     NodeLoop.Timer unused =
         threads
             .vipPoller()
@@ -277,7 +277,7 @@ public final class SessionMerge implements StatusPart, TableListener {
     LeaderFeeds feeds = leading.get();
     return feeds == null
         ? CompletableFuture.completedFuture(false)
-        : feeds.commitAndWriteForwardedRecords(records);
+        : feeds.commitForwardedRecordsThenWriteLocally(records);
   }
 
   @Override

@@ -57,7 +57,7 @@ public final class HandoverPolicy {
    * member stepped down. The key is the affected resource, such as a farm. The value counts the
    * consecutive handovers after which that happened.
    */
-  private final Map<String, LeaderOnlyProblem> futile = new HashMap<>();
+  private final Map<String, SuspectedLeadershipSideEffect> futile = new HashMap<>();
 
   /**
    * The readiness problems that this member had when it last handed leadership over. They are kept
@@ -87,7 +87,7 @@ public final class HandoverPolicy {
    *     severe
    * @param readinessAsFollower the affected resource's readiness after the handover
    */
-  private record LeaderOnlyProblem(
+  private record SuspectedLeadershipSideEffect(
       int severityAsLeader, int handoverCount, Readiness readinessAsFollower) {}
 
   /**
@@ -119,7 +119,7 @@ public final class HandoverPolicy {
       leads = isLeader;
       roleNanos = now;
     }
-    Map<String, Readiness> current = own.problems();
+    Map<String, Readiness> current = own.resourcesUnreadyDueToFault();
     problems.keySet().retainAll(current.keySet());
     current.forEach(
         (subject, its) ->
@@ -157,7 +157,7 @@ public final class HandoverPolicy {
     atHandover.forEach(
         (subject, before) -> {
           ReadinessProblem now = problems.get(subject);
-          LeaderOnlyProblem earlier = futile.remove(subject);
+          SuspectedLeadershipSideEffect earlier = futile.remove(subject);
           if (now == null || now.severityLevel() < before.severityLevel()) {
             int times =
                 earlier == null || earlier.severityAsLeader() != before.severityLevel()
@@ -165,7 +165,8 @@ public final class HandoverPolicy {
                     : earlier.handoverCount();
             futile.put(
                 subject,
-                new LeaderOnlyProblem(before.severityLevel(), times + 1, own.get(subject)));
+                new SuspectedLeadershipSideEffect(
+                    before.severityLevel(), times + 1, own.readinessFor(subject)));
           }
         });
     atHandover.clear();
@@ -184,20 +185,20 @@ public final class HandoverPolicy {
    * problem that has lasted for the hold-down time.
    */
   public boolean shouldHandOverNowTo(MemberReadiness candidate) {
-    return isHandoverJustified(candidate, this::hasProblemLastedForHoldDownTime);
+    return isHandoverJustified(candidate, this::hasResourceProblemLastedForHoldDownTime);
   }
 
   /**
    * Returns whether handing leadership to the candidate would end an outage on this member. Only
    * outages that have lasted for the hold-down time count.
    */
-  public boolean couldServeMoreClients(MemberReadiness candidate) {
+  public boolean wouldHandoverEndPersistentOutage(MemberReadiness candidate) {
     return MemberReadinessRanking.hasFewerOutages(candidate, own)
         && isHandoverJustified(
             candidate,
             subject ->
-                hasProblemLastedForHoldDownTime(subject)
-                    && own.get(subject).impact() == Impact.OUTAGE);
+                hasResourceProblemLastedForHoldDownTime(subject)
+                    && own.readinessFor(subject).impact() == Impact.OUTAGE);
   }
 
   /**
@@ -213,17 +214,17 @@ public final class HandoverPolicy {
    */
   private boolean isHandoverJustified(MemberReadiness candidate, Predicate<String> problemFilter) {
     return MemberReadinessRanking.isBetter(candidate, own)
-        && own.problems().keySet().stream()
+        && own.resourcesUnreadyDueToFault().keySet().stream()
             .filter(
                 subject -> isImpactSevereEnoughForHandover(subject) && problemFilter.test(subject))
             .anyMatch(
                 subject ->
-                    MemberReadinessRanking.severity(candidate.get(subject))
-                        < MemberReadinessRanking.severity(own.get(subject)));
+                    MemberReadinessRanking.severity(candidate.readinessFor(subject))
+                        < MemberReadinessRanking.severity(own.readinessFor(subject)));
   }
 
   private boolean isImpactSevereEnoughForHandover(String resource) {
-    Readiness its = own.get(resource);
+    Readiness its = own.readinessFor(resource);
     if (!vipFollowsLeader) {
       return its.impact() == Impact.NOT_REPLICATED;
     }
@@ -232,7 +233,7 @@ public final class HandoverPolicy {
     return its.impact() != Impact.DELAY || its.estimate().compareTo(Readiness.MAX_DELAY) > 0;
   }
 
-  private boolean hasProblemLastedForHoldDownTime(String resource) {
+  private boolean hasResourceProblemLastedForHoldDownTime(String resource) {
     ReadinessProblem problem = problems.get(resource);
     return problem != null && nowNanos - problem.sinceNanos() >= holdDownNanos;
   }

@@ -72,7 +72,7 @@ public final class MemberReadinessRanking {
    * clients that are served now.
    */
   public static boolean isBetter(MemberReadiness member, MemberReadiness other) {
-    return isBetter(member, other, DELAY);
+    return hasFewerProblemsAtOrAboveSeverity(member, other, DELAY);
   }
 
   /**
@@ -81,15 +81,15 @@ public final class MemberReadinessRanking {
    */
   public static boolean hasFewerOutagesOrSessionLosses(
       MemberReadiness member, MemberReadiness other) {
-    return isBetter(member, other, LOSS);
+    return hasFewerProblemsAtOrAboveSeverity(member, other, LOSS);
   }
 
   /** Returns whether one member is strictly better than another, counting only outages. */
   public static boolean hasFewerOutages(MemberReadiness member, MemberReadiness other) {
-    return isBetter(member, other, OUTAGE);
+    return hasFewerProblemsAtOrAboveSeverity(member, other, OUTAGE);
   }
 
-  private static boolean isBetter(
+  private static boolean hasFewerProblemsAtOrAboveSeverity(
       MemberReadiness member, MemberReadiness other, int minSeverityToCompare) {
     for (int level = TOTAL_OUTAGE; level >= minSeverityToCompare; level--) {
       Set<String> its = resourcesWithSeverityAtLeast(member, level);
@@ -149,7 +149,7 @@ public final class MemberReadinessRanking {
       MemberReadiness member, Predicate<Readiness> readinessFilter) {
     Set<String> subjects = new TreeSet<>(member.subjects().keySet());
     subjects.remove(MemberReadiness.CLUSTER);
-    subjects.removeIf(subject -> !readinessFilter.test(member.get(subject)));
+    subjects.removeIf(subject -> !readinessFilter.test(member.readinessFor(subject)));
     return subjects;
   }
 

@@ -27,10 +27,10 @@ public final class ReadinessChangeLogger {
   private void logChanges(String member, MemberReadiness currentReadiness) {
     MemberReadiness before = logged.put(member, currentReadiness);
     currentReadiness
-        .problems()
+        .resourcesUnreadyDueToFault()
         .forEach(
             (subject, its) -> {
-              if (before != null && isSameProblem(before.get(subject), its)) {
+              if (before != null && isSameProblem(before.readinessFor(subject), its)) {
                 return;
               }
               // Log two kinds of problem at info level only: a backlog, and a cluster-wide problem
@@ -43,7 +43,8 @@ public final class ReadinessChangeLogger {
                 log.warn("{}", describeProblem(member, subject, its));
               }
             });
-    if (currentReadiness.problems().isEmpty() && (before == null || !before.problems().isEmpty())) {
+    if (currentReadiness.resourcesUnreadyDueToFault().isEmpty()
+        && (before == null || !before.resourcesUnreadyDueToFault().isEmpty())) {
       log.info("{} is ready.", member);
     }
   }

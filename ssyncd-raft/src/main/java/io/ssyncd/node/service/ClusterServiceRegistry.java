@@ -64,7 +64,7 @@ public final class ClusterServiceRegistry {
   }
 
   /** Returns the services, keyed by service code. */
-  public SortedMap<Integer, ClusterService> all() {
+  public SortedMap<Integer, ClusterService> servicesByCode() {
     return Collections.unmodifiableSortedMap(services);
   }
 
@@ -94,7 +94,7 @@ public final class ClusterServiceRegistry {
    *
    * @param handlerOfOtherRequests handles the requests that belong to no service
    */
-  public ReplicatedLog.Questions createServiceRequestRouter(
+  public ReplicatedLog.Questions createRouterOfPeerRequestsToServices(
       ReplicatedLog.Questions handlerOfOtherRequests) {
     return (from, request) -> {
       ClusterService targetService = request.length == 0 ? null : services.get(request[0] & 0xFF);
@@ -108,8 +108,9 @@ public final class ClusterServiceRegistry {
    * Notifies all services that this member leads. The future completes when all are ready; see
    * {@link ClusterService#promoted}.
    */
-  public CompletableFuture<Void> notifyPromoted(LeaderTerm leaderTerm) {
-    return callEachServiceAndCombineFutures(service -> notifyPromoted(service, leaderTerm));
+  public CompletableFuture<Void> notifyAllServicesOfPromotion(LeaderTerm leaderTerm) {
+    return callEachServiceAndCombineFutures(
+        service -> notifyServiceOfPromotion(service, leaderTerm));
   }
 
   /**
@@ -155,7 +156,7 @@ public final class ClusterServiceRegistry {
    * when the service is ready. If the service fails, the future never completes, so the new leader
    * waits until {@code promotion.deadline} has passed.
    */
-  private static CompletableFuture<Void> notifyPromoted(
+  private static CompletableFuture<Void> notifyServiceOfPromotion(
       ClusterService service, LeaderTerm leaderTerm) {
     CompletableFuture<Void> done = new CompletableFuture<>();
     try {

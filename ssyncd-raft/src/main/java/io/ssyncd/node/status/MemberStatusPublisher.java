@@ -75,7 +75,7 @@ public final class MemberStatusPublisher {
 
   /** Sends this member's status message to the other members if it has changed. */
   public void publish() {
-    MemberReadiness readiness = monitor.reportedReadiness();
+    MemberReadiness readiness = monitor.readinessIncludingClusterWideProblems();
     publish(
         new MemberStatusMessage(
             raft.status().appliedIndex(),
@@ -85,13 +85,13 @@ public final class MemberStatusPublisher {
             startedMs,
             FarmHealth.of(readiness),
             configurationDigests(),
-            purged.lastCompactedPurgeIndex(),
+            purged.indexOfLastPurgeErasedFromDisk(),
             digests.ownDigest(),
             gate.supportedFormats(),
             backendStatesByFarm(),
             services.statusMessagesByServiceCode(),
             readiness,
-            presentOptionalHostFeatures(),
+            listOptionalFeaturesAvailableOnThisHost(),
             RELEASE));
   }
 
@@ -137,7 +137,7 @@ public final class MemberStatusPublisher {
     }
   }
 
-  private Set<String> presentOptionalHostFeatures() {
+  private Set<String> listOptionalFeaturesAvailableOnThisHost() {
     return feeds.feedsIncludingThoseThatFailedToOpen().stream()
         .flatMap(local -> local.optionalHostFeatures().entrySet().stream())
         .filter(Map.Entry::getValue)

@@ -15,7 +15,7 @@ import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.SinkState;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.IngestQueueCounters;
-import io.ssyncd.node.ingest.TableLimits;
+import io.ssyncd.node.ingest.RecordCountLimiter;
 import io.ssyncd.node.leader.Promotion;
 import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.members.ClusterMemberView;
@@ -51,7 +51,7 @@ public final class NodeStatusAssembler {
   private final ReadinessMonitor readiness;
   private final UpgradeGate gate;
   private final ReplicaConsistencyChecker digests;
-  private final TableLimits limits;
+  private final RecordCountLimiter limits;
   private final Supplier<NodeStatus.AddressStatus> vipStatus;
   private final LocalVipMonitor vipMonitor;
   private final List<Supplier<@Nullable Warning>> warningSources;
@@ -74,7 +74,7 @@ public final class NodeStatusAssembler {
       ReadinessMonitor readiness,
       UpgradeGate gate,
       ReplicaConsistencyChecker digests,
-      TableLimits limits,
+      RecordCountLimiter limits,
       Supplier<NodeStatus.AddressStatus> vipStatus,
       LocalVipMonitor vipMonitor,
       List<Supplier<@Nullable Warning>> warningSources,
@@ -99,7 +99,8 @@ public final class NodeStatusAssembler {
     LogStatus log = raft.status();
     PromotionState.PromotionSnapshot view = promotion.stateSnapshot();
     List<NodeStatus.MemberStatus> all =
-        members.buildMemberStatuses(log, view.state(), readiness.reportedReadiness());
+        members.buildMemberStatuses(
+            log, view.state(), readiness.readinessIncludingClusterWideProblems());
     DigestReport compared = digests.latestReport();
     return new NodeStatus(
         config.name(),
@@ -119,7 +120,7 @@ public final class NodeStatusAssembler {
         vipStatus.get(),
         table.counts(),
         buildFeedStatuses(),
-        queues(),
+        buildQueueStatuses(),
         warnings(log, view, all, compared),
         gate.membersBlockingUpgrade(view.leads(), System.nanoTime()));
   }
@@ -150,7 +151,7 @@ public final class NodeStatusAssembler {
     return all;
   }
 
-  private List<NodeStatus.QueueStatus> queues() {
+  private List<NodeStatus.QueueStatus> buildQueueStatuses() {
     List<NodeStatus.QueueStatus> all = new ArrayList<>();
     for (LocalFeed local : feeds.feedsIncludingThoseThatFailedToOpen()) {
       IngestQueueCounters counters = local.counters();
@@ -209,7 +210,7 @@ public final class NodeStatusAssembler {
     raft.warnings().forEach(each -> warnings.add(new Warning(each.code(), each.text())));
     addWarningIfPromotionDeadlinePassed(promotionSnapshot, warnings);
     warnings.addAll(members.warnings(memberStatuses));
-    Warning differ = ReplicaConsistencyChecker.digestMismatchWarning(digestComparison);
+    Warning differ = ReplicaConsistencyChecker.warningIfReplicasDiffer(digestComparison);
     if (differ != null) {
       warnings.add(differ);
     }
@@ -227,7 +228,7 @@ public final class NodeStatusAssembler {
       }
     }
     for (LocalFeed local : feeds.feedsIncludingThoseThatFailedToOpen()) {
-      String subject = WarningSubjectNames.ofFeed(local.feed());
+      String subject = WarningSubjectNames.subjectForFeed(local.feed());
       local
           .warnings()
           .forEach(each -> warnings.add(WarningField.SUBJECT.addToWarningIfAbsent(each, subject)));
@@ -239,7 +240,7 @@ public final class NodeStatusAssembler {
         .forEach(warnings::add);
     statusParts.get().forEach(part -> warnings.addAll(part.warnings()));
     return warnings.stream()
-        .map(each -> WarningSubjectNames.addDefaultMemberAndSubject(each, config.name()))
+        .map(each -> WarningSubjectNames.fillInMissingMemberAndSubjectFields(each, config.name()))
         .toList();
   }
 

@@ -10,7 +10,7 @@ import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.StandbyProxyMarker;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
-import io.ssyncd.node.ingest.TableLimits;
+import io.ssyncd.node.ingest.RecordCountLimiter;
 import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.service.ClusterServiceRegistry;
@@ -59,7 +59,7 @@ public final class ReadinessMonitor {
   public record ReadinessSources(
       ReplicatedLog raft,
       TableView table,
-      TableLimits limits,
+      RecordCountLimiter limits,
       LocalFeedRegistry feeds,
       UnrestorableRecordsCheck unrestorableRecords,
       ClusterServiceRegistry services,
@@ -100,7 +100,7 @@ public final class ReadinessMonitor {
    * Returns the readiness that this member reports to operators and to the other members, including
    * cluster-wide problems.
    */
-  public MemberReadiness reportedReadiness() {
+  public MemberReadiness readinessIncludingClusterWideProblems() {
     ComputedReadiness last = result;
     return System.nanoTime() - last.computedAtNanos() < MAX_AGE.toNanos()
         ? last.reportedReadiness()
@@ -171,7 +171,8 @@ public final class ReadinessMonitor {
                   local.sink().countRecordsDestinedForThisSink(counts),
                   nowNanos);
       readinessByResource.put(
-          WarningSubjectNames.ofFeed(feed), own.worseOf(readinessOfOptionalHostFeatures(local)));
+          WarningSubjectNames.subjectForFeed(feed),
+          own.worseOf(readinessOfOptionalHostFeatures(local)));
     }
   }
 
@@ -224,7 +225,7 @@ public final class ReadinessMonitor {
             .isPresent();
     long records = 0;
     for (LocalFeed local : inputs.feeds().feedsIncludingThoseThatFailedToOpen()) {
-      records += local.standbyForwardingSwitch().countDelayedForwardedRecords(nowNanos);
+      records += local.standbyForwardingSwitch().countPendingForwardedRecordsIfOverdue(nowNanos);
     }
     return records == 0 || !leaderMerges
         ? Readiness.READY

@@ -59,7 +59,7 @@ public final class TrackFileUpdater {
   private final String self;
   private final boolean vipFollowsLeader;
   private final MaintenanceModeFlag maintenanceMode;
-  private final FormerLeaderVipRetention hold;
+  private final FormerLeaderVipGracePeriod hold;
   private final VipHolderHandover vipHolderHandover;
   private volatile boolean holding;
   private volatile boolean stalled;
@@ -99,7 +99,7 @@ public final class TrackFileUpdater {
     this.self = config.name();
     this.vipFollowsLeader = config.promotion().drawsAddress();
     this.maintenanceMode = maintenanceMode;
-    this.hold = new FormerLeaderVipRetention(config.promotion().deadline());
+    this.hold = new FormerLeaderVipGracePeriod(config.promotion().deadline());
     this.vipHolderHandover = vipHolderHandover;
     int notReady = TrackFile.trackValueWhenNotReady(config.promotion().gate());
     IntSupplier atEnd = () -> maintenanceMode.isEnabled() ? TrackFile.FORCE_FAULT : notReady;
@@ -177,17 +177,18 @@ public final class TrackFileUpdater {
             members.hasAnyPeerServedClientsWithoutQuorum(),
             nanos);
     MemberReadiness own = readiness.get();
-    boolean yielding = transfers.isHandoverImminent() && !vipMonitor.vipWatch().holdsVip();
+    boolean yielding =
+        transfers.isHandoverRunningOrAboutToStart() && !vipMonitor.vipWatch().holdsVip();
     now = policy.adjustForReadiness(now, own, rankAmongMembers(own), yielding, view, nanos);
     now =
-        policy.lowerPriorityWhileClusterHasNoRecords(
+        policy.lowerPriorityIfClusterEmptyAndPeerMayServe(
             now, describeWhyPeerMayBeServingClients(), view, nanos);
     if (now.value() == TrackFile.READY) {
       // Lower the track value from READY (100) to DEGRADED (50) if some records could not be
       // written to Pound or the kernel. The member's readiness, which was applied above, does not
       // cover all such failures. It does not reflect a full kernel table, and a plug-in might
       // report no readiness at all.
-      String refused = feeds.describeMissingRecords();
+      String refused = feeds.describeRecordsThatFailedToRestore();
       now =
           refused == null
               ? TrackFileValuePolicy.appendCaveatToReason(now, describeWhyLeaderMayLackSessions())
@@ -214,7 +215,7 @@ public final class TrackFileUpdater {
   }
 
   private TrackFileValuePolicy.ReadinessRank rankAmongMembers(MemberReadiness own) {
-    if (!vipFollowsLeader || own.problems().isEmpty()) {
+    if (!vipFollowsLeader || own.resourcesUnreadyDueToFault().isEmpty()) {
       return TrackFileValuePolicy.ReadinessRank.BEST;
     }
     if (transfers.canAnotherMemberServeMoreClients()) {
@@ -234,7 +235,7 @@ public final class TrackFileUpdater {
     VipWatch vip = vipMonitor.vipWatch();
     if (baseValue.value() >= TrackFile.DEGRADED) {
       holding = false;
-      if (vipHolderHandover.mustWaitBeforeTakingVipFromHolder(promotionSnapshot, vip)) {
+      if (vipHolderHandover.mustLeaderLeaveVipOnPeerForNow(promotionSnapshot, vip)) {
         return new TrackFileValuePolicy.TrackFileValue(
             TrackFile.STANDING_BY,
             "this member was just elected, but does not take the VIP yet because the current VIP"
@@ -243,12 +244,12 @@ public final class TrackFileUpdater {
       hold.allowKeepingVipAfterStepDown();
       return baseValue;
     }
-    FormerLeaderVipRetention.VipLocation where =
+    FormerLeaderVipGracePeriod.VipLocation where =
         vip.holdsVip()
-            ? FormerLeaderVipRetention.VipLocation.HERE
+            ? FormerLeaderVipGracePeriod.VipLocation.HERE
             : vip.mayHoldVip()
-                ? FormerLeaderVipRetention.VipLocation.UNKNOWN
-                : FormerLeaderVipRetention.VipLocation.ELSEWHERE;
+                ? FormerLeaderVipGracePeriod.VipLocation.UNKNOWN
+                : FormerLeaderVipGracePeriod.VipLocation.ELSEWHERE;
     holding =
         hold.shouldKeepVip(
             where,
@@ -271,16 +272,16 @@ public final class TrackFileUpdater {
    * Returns whether this former leader is keeping the VIP until the next leader is ready to take
    * it. Thread-safe.
    */
-  public boolean isKeepingVipForSuccessor() {
+  public boolean isKeepingVipUntilNextLeaderIsReady() {
     return holding;
   }
 
   /**
    * Returns whether this host may still hold the VIP and has a VRRP priority that is high enough to
    * keep it (a track file value of at least {@link TrackFile#DEGRADED}). Unlike {@link
-   * #isKeepingVipForSuccessor}, this can also be true during an election.
+   * #isKeepingVipUntilNextLeaderIsReady}, this can also be true during an election.
    */
-  public boolean mayStillBeKeepingVip() {
+  public boolean mayHoldVipWithEnoughPriorityToKeepIt() {
     return currentValue.value() >= TrackFile.DEGRADED && vipMonitor.vipWatch().mayHoldVip();
   }
 
@@ -362,7 +363,7 @@ public final class TrackFileUpdater {
    * Returns a readiness problem if the VIP must follow the leader but keepalived's track file
    * cannot be written.
    */
-  public Readiness readiness() {
+  public Readiness readinessToWriteTrackFile() {
     return vipFollowsLeader && warning() != null
         ? Readiness.unavailable("the track file for keepalived cannot be written")
         : Readiness.READY;

@@ -134,7 +134,7 @@ public final class TrackFileValuePolicy {
       boolean aboutToHandOver,
       PromotionState.PromotionSnapshot view,
       long nowNanos) {
-    if (own.problems().isEmpty()) {
+    if (own.resourcesUnreadyDueToFault().isEmpty()) {
       return baseValue;
     }
     String problems = own.describe();
@@ -168,7 +168,7 @@ public final class TrackFileValuePolicy {
    * @param possiblyServingPeer text that says which member may have such sessions; null if there is
    *     none
    */
-  TrackFileValue lowerPriorityWhileClusterHasNoRecords(
+  TrackFileValue lowerPriorityIfClusterEmptyAndPeerMayServe(
       TrackFileValue baseValue,
       @Nullable String possiblyServingPeer,
       PromotionState.PromotionSnapshot promotionSnapshot,

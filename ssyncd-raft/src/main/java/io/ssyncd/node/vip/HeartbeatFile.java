@@ -55,7 +55,7 @@ public final class HeartbeatFile {
       return;
     }
     try {
-      SingleNumberFileWriter.replace(file, readUptimeCentiseconds());
+      SingleNumberFileWriter.replaceFileAtomically(file, readUptimeCentiseconds());
       failing = false;
     } catch (IOException e) {
       if (!failing) {

@@ -71,7 +71,7 @@ final class KeepalivedHealthProbe {
     if (hung) {
       return "keepalived is hung and does not read incoming VRRP advertisements";
     }
-    return expectsKeepalived && !running ? VipBlockerDetector.NOT_RUNNING : null;
+    return expectsKeepalived && !running ? VipIneligibilityDetector.NOT_RUNNING : null;
   }
 
   /**

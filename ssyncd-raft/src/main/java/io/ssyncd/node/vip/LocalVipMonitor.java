@@ -32,7 +32,7 @@ public final class LocalVipMonitor implements AutoCloseable {
   private final @Nullable VrrpStateTracker states;
   private final @Nullable NotifyFifo fifo;
   private final @Nullable KeepalivedHealthProbe keepalivedProbe;
-  private final VipBlockerDetector refusal;
+  private final VipIneligibilityDetector refusal;
   private volatile @Nullable String refusalReason;
 
   /**
@@ -59,7 +59,7 @@ public final class LocalVipMonitor implements AutoCloseable {
             ? new KeepalivedHealthProbe(host, addresses, readsNotifyFifo && !addresses.isEmpty())
             : null;
     this.refusal =
-        new VipBlockerDetector(
+        new VipIneligibilityDetector(
             states == null ? new VrrpStateTracker(List.of()) : states,
             config.promotion().drawsAddress());
   }
@@ -68,7 +68,7 @@ public final class LocalVipMonitor implements AutoCloseable {
    * Polls for the VIP once on the calling thread, and starts reading keepalived's notifications.
    */
   public void start() {
-    boolean unused = vip.refreshLocationAndCheckIfChanged();
+    boolean unused = vip.refreshVipLocationAndCheckIfChanged();
     if (fifo != null) {
       fifo.start();
     }
@@ -82,18 +82,18 @@ public final class LocalVipMonitor implements AutoCloseable {
    * Returns whether keepalived would give the VIP to this host if this member became the leader.
    * Must be called on the node's event loop thread, several times a second.
    *
-   * @param trackValue the value in keepalived's track file
+   * @param trackFileValue the value in keepalived's track file
    */
-  public Readiness readiness(int trackValue) {
+  public Readiness readinessToTakeVip(int trackFileValue) {
     String obstacle = keepalivedProbe == null ? null : keepalivedProbe.lastReasonHostCannotGetVip();
-    String reason = refusal.findReasonHostCannotGetVip(trackValue, obstacle, System.nanoTime());
+    String reason = refusal.findReasonHostCannotGetVip(trackFileValue, obstacle, System.nanoTime());
     refusalReason = reason;
     return reason == null ? Readiness.READY : Readiness.unavailable(reason);
   }
 
   /** Returns whether keepalived should be running on this host, but is not. */
   public boolean isKeepalivedUnexpectedlyStopped() {
-    return VipBlockerDetector.NOT_RUNNING.equals(refusalReason);
+    return VipIneligibilityDetector.NOT_RUNNING.equals(refusalReason);
   }
 
   /**
@@ -112,7 +112,7 @@ public final class LocalVipMonitor implements AutoCloseable {
     if (fifo != null) {
       fifo.closeIfFifoWasRemovedOrReplaced();
     }
-    if (vip.refreshLocationAndCheckIfChanged()) {
+    if (vip.refreshVipLocationAndCheckIfChanged()) {
       onVipMoved.run();
     }
     if (keepalivedProbe != null) {
@@ -152,13 +152,13 @@ public final class LocalVipMonitor implements AutoCloseable {
   }
 
   /** Returns the number of keepalived notifications parsed successfully. */
-  public long parsedLineCount() {
-    return fifo == null ? 0 : fifo.parsedLineCount();
+  public long parsedNotificationCount() {
+    return fifo == null ? 0 : fifo.parsedNotificationCount();
   }
 
   /** Returns the number of malformed keepalived notifications. */
-  public long malformedLineCount() {
-    return fifo == null ? 0 : fifo.malformedLineCount();
+  public long malformedNotificationCount() {
+    return fifo == null ? 0 : fifo.malformedNotificationCount();
   }
 
   @Override

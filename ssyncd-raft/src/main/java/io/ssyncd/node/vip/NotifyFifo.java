@@ -66,13 +66,13 @@ final class NotifyFifo implements AutoCloseable {
   }
 
   /** Returns the number of keepalived notifications parsed successfully. */
-  long parsedLineCount() {
-    return lines.parsedLineCount();
+  long parsedNotificationCount() {
+    return lines.parsedNotificationCount();
   }
 
   /** Returns the number of malformed keepalived notifications. */
-  long malformedLineCount() {
-    return lines.malformedLineCount();
+  long malformedNotificationCount() {
+    return lines.malformedNotificationCount();
   }
 
   /**

@@ -23,14 +23,14 @@ final class SingleNumberFileWriter {
    * Replaces the file with one that contains {@code value}. If the path is a link, the link itself
    * is replaced, because another user may have created it to redirect the write.
    */
-  static void replace(Path file, long value) throws IOException {
+  static void replaceFileAtomically(Path file, long value) throws IOException {
     Path next = file.resolveSibling("." + file.getFileName() + ".next");
     Strangers.link(file)
         .ifPresent(why -> log.warn("{} is {}. Replacing it with a regular file.", file, why));
     if (!Files.isDirectory(next, LinkOption.NOFOLLOW_LINKS)) {
       Files.deleteIfExists(next);
     }
-    AtomicFile.replaceWithMode(
+    AtomicFile.replaceWithPermissions(
         file, next, (value + "\n").getBytes(StandardCharsets.US_ASCII), "rw-r--r--");
   }
 }

@@ -146,19 +146,19 @@ public final class TrackFile {
         if (Files.isSymbolicLink(stoppedFile) && Strangers.link(stoppedFile).isEmpty()) {
           Files.writeString(stoppedFile, exitValue + "\n", StandardCharsets.US_ASCII);
         } else {
-          SingleNumberFileWriter.replace(stoppedFile, exitValue);
+          SingleNumberFileWriter.replaceFileAtomically(stoppedFile, exitValue);
         }
         stoppedFileValue = exitValue;
       }
       boolean created = !Files.exists(file);
-      SingleNumberFileWriter.replace(file, value);
+      SingleNumberFileWriter.replaceFileAtomically(file, value);
       lastWrittenValue = value;
       if (created && warning != null) {
         // Write the file a second time before clearing the warning about a failed write. The first
         // write only re-created the deleted file, which can succeed even on a full disk by reusing
         // the freed block. Replacing an existing file needs a second block, so success shows that
         // the disk has free space again.
-        SingleNumberFileWriter.replace(file, value);
+        SingleNumberFileWriter.replaceFileAtomically(file, value);
       }
       warning = null;
     } catch (IOException e) {

@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Tracks whether this host holds a VIP. It checks the network interfaces if the addresses are
  * configured, and otherwise relies on keepalived's notifications. One thread calls {@link
- * #refreshLocationAndCheckIfChanged}; any thread may call the other methods.
+ * #refreshVipLocationAndCheckIfChanged}; any thread may call the other methods.
  */
 public final class VipWatch {
   private static final Logger log = LoggerFactory.getLogger(VipWatch.class);
@@ -102,12 +102,12 @@ public final class VipWatch {
    * detects that the host held the VIP too briefly for a poll to notice. Clients may still have
    * followed its gratuitous ARP to this host.
    */
-  public boolean becameMasterWithin(Duration time) {
-    return states != null && states.becameMasterWithin(time);
+  public boolean becameVrrpMasterWithin(Duration time) {
+    return states != null && states.becameVrrpMasterWithin(time);
   }
 
   /** Returns the VIP's location for status output: here, elsewhere, unknown or unwatched. */
-  public String locationName() {
+  public String vipLocationName() {
     if (!isVipDetectionConfigured()) {
       return "unwatched";
     }
@@ -123,12 +123,12 @@ public final class VipWatch {
    *
    * @return whether the location changed
    */
-  boolean refreshLocationAndCheckIfChanged() {
+  boolean refreshVipLocationAndCheckIfChanged() {
     VipPresence before = location;
     if (!addresses.isEmpty()) {
-      updateLocationFromInterfaces();
+      updateVipLocationFromInterfaces();
     } else if (states != null) {
-      updateLocationFromVrrpState(states.isMasterOfAnyInstance());
+      updateVipLocationFromVrrpState(states.isMasterOfAnyInstance());
     }
     if (before != location) {
       log.info("This host {} the VIP.", location == VipPresence.HERE ? "holds" : "does not hold");
@@ -136,7 +136,7 @@ public final class VipWatch {
     return before != location;
   }
 
-  private void updateLocationFromInterfaces() {
+  private void updateVipLocationFromInterfaces() {
     try {
       boolean now = false;
       for (InetAddress address : addresses) {
@@ -156,7 +156,7 @@ public final class VipWatch {
     }
   }
 
-  private void updateLocationFromVrrpState(@Nullable Boolean master) {
+  private void updateVipLocationFromVrrpState(@Nullable Boolean master) {
     location =
         master == null ? VipPresence.UNKNOWN : master ? VipPresence.HERE : VipPresence.ELSEWHERE;
     warning =

@@ -36,12 +36,12 @@ final class VrrpLineDecoder {
   }
 
   /** Returns the number of lines parsed successfully. */
-  long parsedLineCount() {
+  long parsedNotificationCount() {
     return lines.get();
   }
 
   /** Returns the number of malformed lines. */
-  long malformedLineCount() {
+  long malformedNotificationCount() {
     return malformed.get();
   }
 
@@ -52,7 +52,7 @@ final class VrrpLineDecoder {
     while (bytes.hasRemaining()) {
       byte next = bytes.get();
       if (next == '\n') {
-        finishLine();
+        parseAndDeliverBufferedLine();
       } else if (length < MAX_LINE) {
         line[length++] = next;
       } else {
@@ -67,7 +67,7 @@ final class VrrpLineDecoder {
     tooLong = false;
   }
 
-  private void finishLine() {
+  private void parseAndDeliverBufferedLine() {
     String text = new String(line, 0, length, StandardCharsets.ISO_8859_1);
     boolean cut = tooLong;
     reset();

@@ -151,7 +151,7 @@ final class VrrpStateTracker {
     return !anyReported ? null : lastStates.values().stream().anyMatch(VrrpState::isMaster);
   }
 
-  synchronized boolean becameMasterWithin(Duration time) {
+  synchronized boolean becameVrrpMasterWithin(Duration time) {
     return masterNanos != null && System.nanoTime() - masterNanos < time.toNanos();
   }
 
@@ -167,7 +167,7 @@ final class VrrpStateTracker {
    * Returns whether every instance has VRRP priority 1. Returns false if the priorities are
    * unknown.
    */
-  synchronized boolean allInstancesHavePriorityOne() {
+  synchronized boolean allInstancesHaveLowestVrrpPriority() {
     return reportsPriorities
         && !priorities.isEmpty()
         && priorities.values().stream().allMatch(each -> each == 1);

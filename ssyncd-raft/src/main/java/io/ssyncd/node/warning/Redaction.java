@@ -18,11 +18,11 @@ public final class Redaction {
    * Marks text that may identify a client, such as a record or a program's output. The result must
    * be the last part of its message.
    */
-  public static String markPrivate(String data) {
+  public static String markAsPossiblyIdentifyingClient(String data) {
     return MARKER + data.replace('\n', ' ');
   }
 
-  /** Returns one line without the data that {@link #markPrivate} marked. */
+  /** Returns one line without the data that {@link #markAsPossiblyIdentifyingClient} marked. */
   public static String stripPrivateText(String line) {
     int start = line.indexOf(MARKER);
     return start < 0 ? line : line.substring(0, start) + "(left out)";
@@ -34,7 +34,7 @@ public final class Redaction {
    */
   public static Warning redactForStatusPage(Warning warning) {
     WarningCatalogue entry = WarningCatalogue.find(warning.code()).orElse(null);
-    if (entry != null && entry.privacy() == WarningPrivacy.PUBLIC) {
+    if (entry != null && entry.privacyOnStatusPage() == WarningPrivacy.PUBLIC) {
       return warning;
     }
     Map<String, String> fields = new LinkedHashMap<>();

@@ -23,7 +23,7 @@ public enum Severity {
   }
 
   /** Returns whether a warning of this severity makes the member count as unhealthy. */
-  public boolean isUnhealthy() {
+  public boolean makesMemberUnhealthy() {
     return this != NOTICE;
   }
 }

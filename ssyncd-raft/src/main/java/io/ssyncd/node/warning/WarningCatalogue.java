@@ -42,10 +42,10 @@ public enum WarningCatalogue {
           + " --last-known` on the balancer that receives the traffic.",
       WarningField.LAST_KNOWN) {
     @Override
-    public String advice(Warning warning) {
+    public String adviceForOperator(Warning warning) {
       return "true".equals(WarningField.LAST_KNOWN.valueIn(warning))
           ? "Start the other members. Until then: ssyncdctl write all --last-known."
-          : super.advice(warning);
+          : super.adviceForOperator(warning);
     }
   },
   HALTED(
@@ -90,7 +90,7 @@ public enum WarningCatalogue {
       WarningField.STATE,
       WarningField.IMPACT) {
     @Override
-    public String advice(Warning warning) {
+    public String adviceForOperator(Warning warning) {
       if ("catching-up".equals(WarningField.STATE.valueIn(warning))) {
         return "Wait until that member has caught up.";
       }
@@ -101,9 +101,9 @@ public enum WarningCatalogue {
         case "nft" -> "On that member, load the nftables rules; check ip_forward and nft.enabled.";
         case "files" -> "Run ssyncdctl files status on that member.";
         case "dataset" -> "Run ssyncdctl status on that member and on the leader.";
-        case "vip" -> VIP_REFUSED.advice(warning);
+        case "vip" -> VIP_REFUSED.adviceForOperator(warning);
         case "cluster" -> "Check the network between the members, and which host holds the VIP.";
-        default -> super.advice(warning);
+        default -> super.adviceForOperator(warning);
       };
     }
   },
@@ -329,13 +329,13 @@ public enum WarningCatalogue {
       WarningField.PID,
       WarningField.MONITOR) {
     @Override
-    public String advice(Warning warning) {
+    public String adviceForOperator(Warning warning) {
       if ("false".equals(WarningField.MONITOR.valueIn(warning))) {
         return "Restart that Pound. It has no monitor process to replace a killed worker.";
       }
       String pid = WarningField.PID.valueIn(warning);
       return pid == null
-          ? super.advice(warning)
+          ? super.adviceForOperator(warning)
           : "Run kill -9 " + pid + " now. Pound's monitor starts a new worker.";
     }
   },
@@ -1410,7 +1410,7 @@ public enum WarningCatalogue {
    */
   public static String adviceFor(Warning warning) {
     WarningCatalogue entry = BY_CODE.get(warning.code());
-    return entry == null ? PLUG_IN_ADVICE : entry.advice(warning);
+    return entry == null ? PLUG_IN_ADVICE : entry.adviceForOperator(warning);
   }
 
   /**
@@ -1439,7 +1439,7 @@ public enum WarningCatalogue {
    * warnings from ssyncd 1.0.0 have none. The advice must not quote private data, because the
    * status page shows the advice without a password.
    */
-  public String advice(Warning warning) {
+  public String adviceForOperator(Warning warning) {
     return advice;
   }
 
@@ -1456,7 +1456,7 @@ public enum WarningCatalogue {
     return severity;
   }
 
-  WarningPrivacy privacy() {
+  WarningPrivacy privacyOnStatusPage() {
     return privacy;
   }
 
@@ -1464,7 +1464,7 @@ public enum WarningCatalogue {
     return title;
   }
 
-  String meaning() {
+  String explanationForDocumentation() {
     return meaning;
   }
 
@@ -1472,7 +1472,7 @@ public enum WarningCatalogue {
     return remedy;
   }
 
-  List<WarningField> fields() {
+  List<WarningField> structuredFields() {
     return fields;
   }
 }

@@ -51,18 +51,18 @@ public final class WarningGroups {
     List<Warning> effects = new ArrayList<>();
     for (Warning warning : warnings) {
       if (causeOf(warning, warnings) == null) {
-        groups.computeIfAbsent(groupKey(warning), unused -> new ArrayList<>()).add(warning);
+        groups.computeIfAbsent(groupingKeyOf(warning), unused -> new ArrayList<>()).add(warning);
       } else {
         effects.add(warning);
       }
     }
     for (Warning effect : effects) {
-      Objects.requireNonNull(groups.get(groupKey(rootCause(effect, warnings)))).add(effect);
+      Objects.requireNonNull(groups.get(groupingKeyOf(rootCause(effect, warnings)))).add(effect);
     }
     return List.copyOf(groups.values());
   }
 
-  private static List<String> groupKey(Warning cause) {
+  private static List<String> groupingKeyOf(Warning cause) {
     return List.of(cause.code(), WarningCatalogue.adviceFor(cause));
   }
 
@@ -121,7 +121,7 @@ public final class WarningGroups {
   }
 
   private static boolean canCauseNotReadyWarning(Warning cause) {
-    return WarningCatalogue.severityOf(cause).isUnhealthy()
+    return WarningCatalogue.severityOf(cause).makesMemberUnhealthy()
         && !WarningCatalogue.NOT_READY.matches(cause)
         && !WarningCatalogue.MEMBER_UNPREPARED.matches(cause);
   }

@@ -14,17 +14,17 @@ public final class WarningSubjectNames {
    * Returns the subject of a warning about replicated records: {@code http FARM} for a Pound farm,
    * and otherwise the name of the record kind, such as {@code nft}.
    */
-  public static String ofFeed(Feed feed) {
+  public static String subjectForFeed(Feed feed) {
     return feed.kind().isProxy() ? feed.toString() : feed.kind().word();
   }
 
   /** Returns the value of the {@code subject} field for a warning about the named file set. */
-  public static String ofFileSet(String name) {
+  public static String subjectForFileSet(String name) {
     return "files " + name;
   }
 
   /** Returns the value of the {@code subject} field for a warning about the named dataset. */
-  public static String ofDataset(String name) {
+  public static String subjectForDataset(String name) {
     return "dataset " + name;
   }
 
@@ -33,7 +33,7 @@ public final class WarningSubjectNames {
    * member's name. The subject field defaults to "cluster" or "vip" if the warning belongs to one
    * of those topics.
    */
-  public static Warning addDefaultMemberAndSubject(Warning warning, String self) {
+  public static Warning fillInMissingMemberAndSubjectFields(Warning warning, String self) {
     Warning located = WarningField.MEMBER.addToWarningIfAbsent(warning, self);
     WarningTopic topic =
         WarningCatalogue.find(warning.code()).map(WarningCatalogue::topic).orElse(null);

@@ -72,12 +72,12 @@ public final class WarningsPage {
           .append("\n\n| Code | Severity, privacy | Meaning | Action |\n|---|---|---|---|\n");
       for (WarningCatalogue entry : WarningCatalogue.values()) {
         if (entry.topic() == topic) {
-          String privacy = entry.privacy().name().toLowerCase(Locale.ROOT);
+          String privacy = entry.privacyOnStatusPage().name().toLowerCase(Locale.ROOT);
           appendRow(
               page,
               "`" + entry.code() + "`",
               entry.severity().lowerCaseName() + ", " + privacy,
-              entry.meaning(),
+              entry.explanationForDocumentation(),
               entry.remedyTextForDocumentation());
         }
       }
@@ -88,7 +88,7 @@ public final class WarningsPage {
   private static String listCodesOfWarningsThatHaveField(WarningField field) {
     String codes =
         Arrays.stream(WarningCatalogue.values())
-            .filter(entry -> entry.fields().contains(field))
+            .filter(entry -> entry.structuredFields().contains(field))
             .map(entry -> "`" + entry.code() + "`")
             .collect(Collectors.joining(", "));
     return codes.isEmpty() ? "any" : codes;

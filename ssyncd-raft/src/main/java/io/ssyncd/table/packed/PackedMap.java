@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Each record starts with its key. A key consists of a fixed-length prefix, a length byte and
  * that many further bytes.
  *
- * <p>A writer needs exclusive access. Any thread may read a {@link #view} while the map changes.
+ * <p>A writer needs exclusive access. Any thread may read a {@link #copyOnWriteView} while the map
+ * changes.
  */
 public final class PackedMap {
   private static final int SEGMENT_BYTES = 2048;
@@ -89,7 +90,8 @@ public final class PackedMap {
     byte[] segment = segments[segmentIndex];
     int found = PackedSegment.find(segment, keyHash, record, keyLength);
     if (found < 0) {
-      segments[segmentIndex] = PackedSegment.add(copyIfShared(segment), keyHash, record, 0, length);
+      segments[segmentIndex] =
+          PackedSegment.add(copySegmentIfSharedWithView(segment), keyHash, record, 0, length);
       size++;
       bytes += length;
     } else if (PackedSegment.recordEquals(segment, found, record, length)) {
@@ -97,7 +99,8 @@ public final class PackedMap {
     } else {
       int before = PackedSegment.recordLength(segment, found);
       removalListener.onRemoved(segment, PackedSegment.recordOffset(segment, found), before);
-      segments[segmentIndex] = PackedSegment.replace(copyIfShared(segment), found, record, length);
+      segments[segmentIndex] =
+          PackedSegment.replace(copySegmentIfSharedWithView(segment), found, record, length);
       bytes += length - before;
     }
     splitOrMergeSegmentIfNeeded();
@@ -120,7 +123,7 @@ public final class PackedMap {
     }
     int length = PackedSegment.recordLength(segment, found);
     removalListener.onRemoved(segment, PackedSegment.recordOffset(segment, found), length);
-    segments[segmentIndex] = PackedSegment.remove(copyIfShared(segment), found);
+    segments[segmentIndex] = PackedSegment.remove(copySegmentIfSharedWithView(segment), found);
     size--;
     bytes -= length;
     splitOrMergeSegmentIfNeeded();
@@ -146,7 +149,7 @@ public final class PackedMap {
    * Returns a copy-on-write view of all records, in about 20 microseconds per million records.
    * Several threads may call this method concurrently.
    */
-  public PackedView view() {
+  public PackedView copyOnWriteView() {
     viewGeneration.incrementAndGet();
     return new PackedView(Arrays.copyOf(segments, segmentCount), size);
   }
@@ -161,7 +164,7 @@ public final class PackedMap {
     return segmentIndex < segmentCount ? segmentIndex : segmentIndex - half;
   }
 
-  private byte[] copyIfShared(byte[] segment) {
+  private byte[] copySegmentIfSharedWithView(byte[] segment) {
     long generation = viewGeneration.get();
     return PackedSegment.copyOnWriteGeneration(segment) == generation
         ? segment
@@ -215,7 +218,7 @@ public final class PackedMap {
   private void mergeLastSegment() {
     byte[] from = segments[--segmentCount];
     int segmentIndex = segmentCount - Integer.highestOneBit(segmentCount);
-    byte[] to = copyIfShared(segments[segmentIndex]);
+    byte[] to = copySegmentIfSharedWithView(segments[segmentIndex]);
     for (int i = 0; i < PackedSegment.recordCount(from); i++) {
       to = copyRecord(from, i, to);
     }

@@ -10,7 +10,7 @@ import java.util.Arrays;
  * misses. The array has these parts, in native byte order:
  *
  * <ul>
- *   <li>The copy-on-write generation (8 bytes); see {@link PackedMap#view}.
+ *   <li>The copy-on-write generation (8 bytes); see {@link PackedMap#copyOnWriteView}.
  *   <li>The number of records (4 bytes).
  *   <li>One slot per record: the low half of the key's hash (4 bytes), and the record's distance
  *       from the end of the array (4 bytes).
@@ -52,7 +52,7 @@ final class PackedSegment {
 
   /**
    * Returns the copy-on-write generation in which the segment was created; see {@link
-   * PackedMap#view}.
+   * PackedMap#copyOnWriteView}.
    */
   static long copyOnWriteGeneration(byte[] segment) {
     return (long) LONG.get(segment, 0);

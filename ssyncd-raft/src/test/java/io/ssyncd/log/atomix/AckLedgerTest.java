@@ -15,7 +15,7 @@ import io.ssyncd.log.atomix.codec.LastEntry;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
 import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
-import io.ssyncd.log.atomix.roster.LostLogGuard;
+import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -185,7 +185,7 @@ class AckLedgerTest {
           new ElectionEligibility(
               server.context,
               new RaftConfigurationTracker(server.config, server.context),
-              new LostLogGuard(server.config),
+              new VotingRestrictionAfterLogLoss(server.config),
               () -> false,
               new CommitIndexNotifier(server.context, server.context.getProtocol()::append),
               new LastContactTracker());

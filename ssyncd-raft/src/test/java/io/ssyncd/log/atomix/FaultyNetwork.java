@@ -1,6 +1,6 @@
 package io.ssyncd.log.atomix;
 
-import io.ssyncd.log.atomix.net.PartitionFilter;
+import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -10,7 +10,7 @@ import java.util.concurrent.ThreadLocalRandom;
  * A network in which a test partitions and delays messages. A partition drops messages silently and
  * leaves connections open.
  */
-final class FaultyNetwork implements PartitionFilter {
+final class FaultyNetwork implements NetworkFaultInjector {
   private final Set<String> cut = ConcurrentHashMap.newKeySet();
   private final Set<String> off = ConcurrentHashMap.newKeySet();
   private final Map<String, Integer> slow = new ConcurrentHashMap<>();

@@ -18,7 +18,7 @@ import io.ssyncd.log.atomix.base.ServerThread;
 import io.ssyncd.log.atomix.disk.CompactedSegments;
 import io.ssyncd.log.atomix.guard.StaleResponseFilter;
 import io.ssyncd.log.atomix.storage.LogFiles;
-import io.ssyncd.log.atomix.storage.ReaderSafeCompaction;
+import io.ssyncd.log.atomix.storage.RaftLogCompactor;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -190,7 +190,7 @@ class FollowerStallTest {
           server,
           () -> {
             try {
-              ReaderSafeCompaction.compact(server.context, replaced, 12);
+              RaftLogCompactor.compact(server.context, replaced, 12);
             } catch (IOException e) {
               throw new UncheckedIOException(e);
             }

@@ -1,6 +1,6 @@
 package io.ssyncd.log.atomix;
 
-import io.ssyncd.log.atomix.net.PartitionFilter;
+import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentHashMap;
@@ -9,7 +9,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * A network that drops some of the first messages in each direction and delays others beyond the
  * request timeout, and then becomes reliable. The seed determines which messages are affected.
  */
-final class LossyNetwork implements PartitionFilter {
+final class LossyNetwork implements NetworkFaultInjector {
   private static final int LATE_MILLIS = 1200;
   private static final int MAX_NORMAL_DELAY_MILLIS = 30;
 

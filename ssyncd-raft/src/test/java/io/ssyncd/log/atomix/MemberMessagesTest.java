@@ -59,17 +59,17 @@ class MemberMessagesTest {
         new Introduction(Optional.empty(), "w1", W1),
         "0100" + W1_BYTES,
         Introduction::encode,
-        Introduction::decode);
+        Introduction::decodeJoinRequest);
     assertWireFormat(
         new Introduction(Optional.of("c"), "lb1", LB1),
         "0101" + "0163" + LB1_BYTES,
         Introduction::encode,
-        Introduction::decode);
+        Introduction::decodeJoinRequest);
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> Introduction.decode(bytes("0200" + W1_BYTES)))
+        .isThrownBy(() -> Introduction.decodeJoinRequest(bytes("0200" + W1_BYTES)))
         .withMessageContaining("version 2");
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> Introduction.decode(new byte[1000]))
+        .isThrownBy(() -> Introduction.decodeJoinRequest(new byte[1000]))
         .withMessageContaining("1000 bytes");
   }
 
@@ -80,23 +80,25 @@ class MemberMessagesTest {
           new Introduced(code, "c", "lb1", MEMBERS, "ask \u00e4"),
           "010" + code.ordinal() + "0163" + "036c6231" + MEMBERS_BYTES + "0006" + "61736b20c3a4",
           Introduced::encode,
-          Introduced::decode);
+          Introduced::decodeJoinResponse);
     }
     assertThat(Introduced.Code.values())
         .extracting(Enum::name)
         .containsExactly("MEMBER", "LATER", "OPERATOR", "OTHER_CLUSTER");
     String words = "\u00e4".repeat(600);
     byte[] shortened = new Introduced(Introduced.Code.LATER, "c", "lb1", MEMBERS, words).encode();
-    assertThat(Introduced.decode(shortened).text()).isEqualTo(words.substring(0, 512));
-    assertThatIllegalArgumentException().isThrownBy(() -> Introduced.decode(bytes("0104")));
+    assertThat(Introduced.decodeJoinResponse(shortened).text()).isEqualTo(words.substring(0, 512));
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> Introduced.decodeJoinResponse(bytes("0104")));
   }
 
   /** A later release may append fields to the join messages. */
   @Test
   void ignoresTrailingBytesInJoinMessages() {
-    assertThat(Introduction.decode(bytes("0100" + W1_BYTES + "07")).name()).isEqualTo("w1");
+    assertThat(Introduction.decodeJoinRequest(bytes("0100" + W1_BYTES + "07")).name())
+        .isEqualTo("w1");
     String answer = "0100" + "0163" + "036c6231" + MEMBERS_BYTES + "0000";
-    assertThat(Introduced.decode(bytes(answer + "07")).name()).isEqualTo("lb1");
+    assertThat(Introduced.decodeJoinResponse(bytes(answer + "07")).name()).isEqualTo("lb1");
   }
 
   @Test

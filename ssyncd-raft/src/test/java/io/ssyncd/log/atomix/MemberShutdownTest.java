@@ -12,7 +12,7 @@ import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.RecordingListener;
 import io.ssyncd.log.RecordingMachine;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
-import io.ssyncd.log.atomix.net.PartitionFilter;
+import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.net.TransportIdentity;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
@@ -64,7 +64,7 @@ class MemberShutdownTest {
                 NAME,
                 Map.of(NAME, new TransportIdentity.MemberEndpoint(host, LoopbackNetwork.PORT))),
             config.allow(),
-            PartitionFilter.ALLOW_ALL);
+            NetworkFaultInjector.ALLOW_ALL);
     transport.start();
     LocalRaftMember member =
         new LocalRaftMember(

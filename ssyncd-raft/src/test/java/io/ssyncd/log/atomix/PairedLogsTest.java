@@ -226,9 +226,9 @@ class PairedLogsTest {
     for (byte[] bytes :
         new byte[][] {{}, {9}, {1, 1}, {1, 0, 5, 'a'}, {1, 2, 1, 'a', 1, 'b'}, new byte[5000]}) {
       assertThatExceptionOfType(IllegalArgumentException.class)
-          .isThrownBy(() -> Introduction.decode(bytes));
+          .isThrownBy(() -> Introduction.decodeJoinRequest(bytes));
       assertThatExceptionOfType(IllegalArgumentException.class)
-          .isThrownBy(() -> Introduced.decode(bytes));
+          .isThrownBy(() -> Introduced.decodeJoinResponse(bytes));
     }
   }
 }

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.atomix.net.PartitionFilter;
+import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -49,7 +49,7 @@ public class SlowDiskTest {
 
   private AtomixLog create(LogConfig config) {
     SlowDisk disk = disks.computeIfAbsent(config.member(), name -> new SlowDisk());
-    return new AtomixLog(config, AtomixLogTest.SMALL, PartitionFilter.ALLOW_ALL, disk);
+    return new AtomixLog(config, AtomixLogTest.SMALL, NetworkFaultInjector.ALLOW_ALL, disk);
   }
 
   /**

@@ -28,7 +28,7 @@ import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.RecordingMachine;
-import io.ssyncd.log.atomix.base.AppliedIndex;
+import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
@@ -40,8 +40,8 @@ import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
 import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
 import io.ssyncd.log.atomix.guard.SafetyEnforcingRaftProtocol;
-import io.ssyncd.log.atomix.roster.LostLogGuard;
 import io.ssyncd.log.atomix.roster.Membership;
+import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineService;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
@@ -168,7 +168,8 @@ public final class StandaloneRaftServer implements AutoCloseable {
     storage = files.buildStorage(AtomixLogTest.SMALL.segmentBytes());
     type =
         new StateMachineServiceType(
-            new StateMachineAdapter(machine, new AppliedIndex(Runnable::run), membership, halt));
+            new StateMachineAdapter(
+                machine, new AppliedIndexTracker(Runnable::run), membership, halt));
     context =
         new ServerContext(
             "C",
@@ -192,7 +193,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
         new ElectionEligibility(
             context,
             new RaftConfigurationTracker(config, context),
-            new LostLogGuard(config),
+            new VotingRestrictionAfterLogLoss(config),
             () -> false,
             new CommitIndexNotifier(context, guards::sendAppendWithoutLogSync),
             lastContact));
@@ -397,7 +398,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
 
   public void tick() throws TimeoutException {
     new ServerThread(context)
-        .runAndWait(taker::finalizeOrStartSnapshotIfNeeded, Duration.ofSeconds(10));
+        .runAndWait(taker::finalizeWrittenSnapshotOrStartNewIfDue, Duration.ofSeconds(10));
   }
 
   public void heartbeat(String leader, long term) throws Exception {

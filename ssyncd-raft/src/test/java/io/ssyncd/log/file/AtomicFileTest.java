@@ -64,7 +64,7 @@ class AtomicFileTest {
   void replacesFileAndSetsPermissionsEvenIfThreadIsInterrupted() throws IOException {
     Thread.currentThread().interrupt();
     try {
-      AtomicFile.replaceWithMode(file, temporary, NEW, "rwx------");
+      AtomicFile.replaceWithPermissions(file, temporary, NEW, "rwx------");
     } finally {
       assertThat(Thread.interrupted()).isTrue();
     }
@@ -75,7 +75,7 @@ class AtomicFileTest {
   @Test
   void replacingWithPermissionsFailsIfTemporaryFileIsASymlink() throws IOException {
     Files.createSymbolicLink(temporary, file);
-    assertThatThrownBy(() -> AtomicFile.replaceWithMode(file, temporary, NEW, "rw-------"))
+    assertThatThrownBy(() -> AtomicFile.replaceWithPermissions(file, temporary, NEW, "rw-------"))
         .isInstanceOf(FileAlreadyExistsException.class);
     assertThat(file).hasContent("old");
   }

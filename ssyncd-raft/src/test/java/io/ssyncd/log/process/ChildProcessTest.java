@@ -30,7 +30,7 @@ class ChildProcessTest {
     Path file = directory.resolve("output");
     try (ChildProcess child =
         shell("cat; pwd; echo $LC_ALL $A $B >&2")
-            .runInRootDirectory()
+            .useRootAsWorkingDirectory()
             .useCLocale()
             .withEnvironmentVariable("A", "a")
             .withEnvironmentVariable("B", "b")
@@ -49,7 +49,7 @@ class ChildProcessTest {
     ProcessLauncher launcher =
         shell("echo $WATCHDOG_USEC").withEnvironmentVariable("WATCHDOG_USEC", "1");
     try (ChildProcess untracked = launcher.start();
-        ChildProcess tracked = launcher.trackDescendants().start()) {
+        ChildProcess tracked = launcher.trackDescendantsForLaterKill().start()) {
       assertThat(output(untracked)).isEqualTo("1\n");
       assertThat(output(tracked)).isEqualTo("\n");
     }
@@ -69,7 +69,8 @@ class ChildProcessTest {
   @Test
   void closeKillsOrphanedProcessesIfDescendantsAreTracked() throws Exception {
     Path orphan;
-    try (ChildProcess child = shell("sleep 1000 >/dev/null & echo $!").trackDescendants().start()) {
+    try (ChildProcess child =
+        shell("sleep 1000 >/dev/null & echo $!").trackDescendantsForLaterKill().start()) {
       orphan = Path.of("/proc", child.process().inputReader(UTF_8).readLine(), "exe");
       assertThat(child.process().waitFor()).isZero();
       assertThat(orphan).exists();
@@ -79,8 +80,8 @@ class ChildProcessTest {
 
   @Test
   void processSurvivesCloseAndTimeoutIfAutomaticKillIsDisabled() throws Exception {
-    ChildProcess child = shell("exec cat").trackDescendants().start();
-    child.disableAutomaticKill();
+    ChildProcess child = shell("exec cat").trackDescendantsForLaterKill().start();
+    child.disableKillOnTimeoutOrClose();
     child.killAfter(Duration.ZERO);
     child.close();
     child.process().getOutputStream().close();

@@ -26,7 +26,7 @@ class ReplicaFreshnessTest {
     try (DataDirectory data = DataDirectory.open(directory, "prod", "a", false)) {
       ReplicaFreshness first = new ReplicaFreshness(data);
       first.markUpToDateIfCaughtUpWithQuorum(ALONE, 9);
-      first.saveIfDue();
+      first.saveLastUpToDateTimeIfDue();
       assertThat(new ReplicaFreshness(data).millisSinceLastUpToDate())
           .isGreaterThan(Duration.ofHours(23).toMillis());
       assertThat(new ReplicaFreshness(data).lastUpToDateIndex()).isZero();
@@ -39,7 +39,7 @@ class ReplicaFreshnessTest {
       ReplicaFreshness first = new ReplicaFreshness(data);
       assertThat(first.millisSinceLastUpToDate()).isGreaterThan(Duration.ofDays(365).toMillis());
       first.markUpToDateIfCaughtUpWithQuorum(CURRENT, 8);
-      first.saveIfDue();
+      first.saveLastUpToDateTimeIfDue();
       assertThat(new ReplicaFreshness(data).millisSinceLastUpToDate())
           .isLessThan(Duration.ofHours(1).toMillis());
       assertThat(new ReplicaFreshness(data).lastUpToDateIndex()).isEqualTo(8);

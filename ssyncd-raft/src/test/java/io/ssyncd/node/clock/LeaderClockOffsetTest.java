@@ -73,16 +73,19 @@ class LeaderClockOffsetTest {
   }
 
   private void observeIngestingLeader(String name, Duration ahead) {
-    clock.update(List.of(member(name, Role.LEADER, NodeState.INGESTING, ahead)), "me");
+    clock.updateClockOffsetEstimates(
+        List.of(member(name, Role.LEADER, NodeState.INGESTING, ahead)), "me");
   }
 
   private void observeEstimate(int aheadMs, int errorMs) {
     ClockOffset estimate = new ClockOffset(Duration.ofMillis(aheadMs), Duration.ofMillis(errorMs));
-    clock.update(List.of(member("a", Role.LEADER, NodeState.INGESTING, estimate)), "me");
+    clock.updateClockOffsetEstimates(
+        List.of(member("a", Role.LEADER, NodeState.INGESTING, estimate)), "me");
   }
 
   private void observeNoLeader(String former, Duration ahead) {
-    clock.update(List.of(member(former, Role.FOLLOWER, NodeState.FOLLOWER, ahead)), "me");
+    clock.updateClockOffsetEstimates(
+        List.of(member(former, Role.FOLLOWER, NodeState.FOLLOWER, ahead)), "me");
   }
 
   private void advanceClocks(Duration time) {
@@ -102,7 +105,8 @@ class LeaderClockOffsetTest {
   @Test
   void ignoresClockOfNewLeaderStillRestoringSessions() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
-    clock.update(List.of(member("b", Role.LEADER, NodeState.WRITING, Duration.ofSeconds(7))), "me");
+    clock.updateClockOffsetEstimates(
+        List.of(member("b", Role.LEADER, NodeState.WRITING, Duration.ofSeconds(7))), "me");
     assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(30_000);
   }
 

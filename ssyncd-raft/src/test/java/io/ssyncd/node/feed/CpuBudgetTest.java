@@ -46,11 +46,12 @@ class CpuBudgetTest {
     CpuBudget budget = new CpuBudget(10);
     long now = System.nanoTime();
     budget.recordUsage(3 * SECOND, now);
-    assertThat(budget.recentUsage(now)).isEqualTo(0.05);
-    assertThat(budget.recentUsage(now + 58 * SECOND)).isEqualTo(0.05);
-    assertThat(budget.recentUsage(now + 62 * SECOND)).isZero();
+    assertThat(budget.lastMinuteUsageAsFractionOfCore(now)).isEqualTo(0.05);
+    assertThat(budget.lastMinuteUsageAsFractionOfCore(now + 58 * SECOND)).isEqualTo(0.05);
+    assertThat(budget.lastMinuteUsageAsFractionOfCore(now + 62 * SECOND)).isZero();
     budget.recordUsage(SECOND, now + 10_000 * SECOND);
-    assertThat(budget.recentUsage(now + 10_000 * SECOND)).isCloseTo(1 / 60.0, within(1e-9));
+    assertThat(budget.lastMinuteUsageAsFractionOfCore(now + 10_000 * SECOND))
+        .isCloseTo(1 / 60.0, within(1e-9));
   }
 
   @ParameterizedTest

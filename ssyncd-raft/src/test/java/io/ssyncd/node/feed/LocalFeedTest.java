@@ -96,7 +96,7 @@ class LocalFeedTest {
     applyBatch(new Mutation.Put(session("refused", System.currentTimeMillis() + 60_000)));
     assertThat(warnings()).isEmpty();
     assertThat(feed.status().sink().state()).isEqualTo("VERIFIED");
-    assertThat(feed.health().describeMissingRecords()).isNull();
+    assertThat(feed.health().describeRecordsThatFailedToRestore()).isNull();
   }
 
   @Test
@@ -131,7 +131,7 @@ class LocalFeedTest {
   void failedWriteIsStillRetriedAfterItsWarningIsCleared() {
     feed.health().onWriteFailed(this, "no such file");
     assertThat(warnings()).containsExactly("sink-failed");
-    feed.health().resetToIdleIfInState(SinkState.FAILED);
+    feed.health().resetToIdleIfCurrentStateIs(SinkState.FAILED);
     assertThat(warnings()).isEmpty();
     assertThat(feed.sink().needsWrite()).isTrue();
   }

@@ -53,10 +53,10 @@ class StandbySyncTrackerTest {
     assertThat(feed.countLogEntriesNotYetWrittenToSink()).isZero();
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
 
-    feed.onLocalRecordsLost(Set.of(), later);
+    feed.onProxyOrKernelLostRecords(Set.of(), later);
     assertThat(feed.countLogEntriesNotYetWrittenToSink()).isZero();
-    feed.onLocalRecordsLost(Set.of(Scope.farm("f1")), later);
-    feed.onLocalRecordsLost(Set.of(Scope.farm("f1")), later);
+    feed.onProxyOrKernelLostRecords(Set.of(Scope.farm("f1")), later);
+    feed.onProxyOrKernelLostRecords(Set.of(Scope.farm("f1")), later);
     assertThat(feed.countLogEntriesNotYetWrittenToSink()).isEqualTo(1);
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
     assertThat(feed.isInitialSyncOverdue(later + LONG.toNanos() + 1, LONG)).isTrue();

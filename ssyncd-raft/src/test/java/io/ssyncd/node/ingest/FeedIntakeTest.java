@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
 class FeedIntakeTest {
   private final SessionTable table = new SessionTable();
   private final IngestQueueCounters counters = new IngestQueueCounters();
-  private final TableLimits limits =
-      new TableLimits(new NodeConfig.Limits(1_000_000, 1_000_000), table);
+  private final RecordCountLimiter limits =
+      new RecordCountLimiter(new NodeConfig.Limits(1_000_000, 1_000_000), table);
   private int wakeUps;
 
   private FeedIntake intake(Feed feed, int keys) {
@@ -31,7 +31,7 @@ class FeedIntakeTest {
   }
 
   private boolean drainOneBatch(FeedIntake intake) {
-    limits.resetCountsForNewBatch();
+    limits.startCountingRecordsAddedByNewBatch();
     return intake.drainInto(new BatchBuilder(), limits, kind -> true);
   }
 

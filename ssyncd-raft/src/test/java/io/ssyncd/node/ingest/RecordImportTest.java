@@ -99,11 +99,11 @@ class RecordImportTest {
     cluster.log.holdProposals("a");
     try (RecordImport recordImport = begin("a")) {
       int taken = 0;
-      while (taken <= 2 * ImportIntake.MAX_PENDING
+      while (taken <= 2 * QueuedRecordImport.MAX_PENDING
           && recordImport.offer(new Mutation.Put(session("k" + taken, 1)))) {
         taken++;
       }
-      assertThat(taken).isGreaterThanOrEqualTo(ImportIntake.MAX_PENDING);
+      assertThat(taken).isGreaterThanOrEqualTo(QueuedRecordImport.MAX_PENDING);
       assertThat(recordImport.offer(new Mutation.Put(session("one more", 1)))).isFalse();
       cluster.log.releaseProposals("a");
       await()

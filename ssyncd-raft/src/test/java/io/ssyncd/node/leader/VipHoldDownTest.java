@@ -18,7 +18,7 @@ class VipHoldDownTest {
   }
 
   private boolean updateAndCheckStable(boolean here, long ms) {
-    holdDown.recordVipLocation(here, false, nanosAt(ms));
+    holdDown.updateHoldDownFromVipLocation(here, false, nanosAt(ms));
     return holdDown.hasHeldVipForHoldDownTime(nanosAt(ms));
   }
 
@@ -80,7 +80,7 @@ class VipHoldDownTest {
   void vipMovesCausedByLeaderChangesDoNotCountAsFlapping() {
     VipHoldDown planned = new VipHoldDown(Duration.ofMillis(100), Duration.ofSeconds(5));
     for (int move = 0; move < 2 * VipHoldDown.FLAP_THRESHOLD; move++) {
-      planned.recordVipLocation(move % 2 == 0, true, move * 1_000_000_000L);
+      planned.updateHoldDownFromVipLocation(move % 2 == 0, true, move * 1_000_000_000L);
     }
 
     assertThat(planned.isFlapping()).isFalse();

@@ -117,9 +117,10 @@ class ClusterMemberViewTest {
     SuccessorSelector successors = new SuccessorSelector(members, "a", true, any -> 0);
     await().atMost(AWAIT_TIMEOUT).until(() -> members.balancersWithoutStatusMessage().isEmpty());
     var now = MemberReadiness.of(Map.of("http f1", Readiness.unavailable("its proxy is dead")));
-    assertThat(successors.isMoreReadyForFailoverThanThisMember("b", now)).isTrue();
-    assertThat(successors.isMoreReadyForFailoverThanThisMember("a", now)).isFalse();
-    assertThat(successors.isMoreReadyForFailoverThanThisMember("b", MemberReadiness.of(Map.of())))
+    assertThat(successors.isPeerSaferFailoverTargetThanThisMember("b", now)).isTrue();
+    assertThat(successors.isPeerSaferFailoverTargetThanThisMember("a", now)).isFalse();
+    assertThat(
+            successors.isPeerSaferFailoverTargetThanThisMember("b", MemberReadiness.of(Map.of())))
         .isFalse();
   }
 }

@@ -46,9 +46,9 @@ class ReadinessCodecTest {
 
     MemberReadiness read = roundTrip(MemberReadiness.of(subjects));
 
-    assertThat(read.get("nft")).isEqualTo(subjects.get("nft"));
-    assertThat(read.get("http farm-0").reason()).isEqualTo("ä".repeat(127));
-    assertThat(read.get(ReadinessCodec.OVERFLOW).reason())
+    assertThat(read.readinessFor("nft")).isEqualTo(subjects.get("nft"));
+    assertThat(read.readinessFor("http farm-0").reason()).isEqualTo("ä".repeat(127));
+    assertThat(read.readinessFor(ReadinessCodec.OVERFLOW).reason())
         .startsWith(subjects.size() - read.subjects().size() + 1 + " more");
   }
 
@@ -72,6 +72,7 @@ class ReadinessCodecTest {
     assertThat(read.subjects())
         .containsOnlyKeys("http deaf", "http refusing", "http absent", "nft", "dataset www")
         .allSatisfy(
-            (subject, its) -> assertThat(its.impact()).isEqualTo(MIXED.get(subject).impact()));
+            (subject, its) ->
+                assertThat(its.impact()).isEqualTo(MIXED.readinessFor(subject).impact()));
   }
 }

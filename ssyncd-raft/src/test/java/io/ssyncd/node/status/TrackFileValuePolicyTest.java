@@ -126,15 +126,15 @@ class TrackFileValuePolicyTest {
     PromotionState.PromotionSnapshot verified = view(NodeState.VERIFIED, true, 0, true);
     TrackFileValuePolicy.TrackFileValue ready =
         new TrackFileValuePolicy.TrackFileValue(100, "written");
-    assertThat(policy.lowerPriorityWhileClusterHasNoRecords(ready, null, verified, SECOND))
+    assertThat(policy.lowerPriorityIfClusterEmptyAndPeerMayServe(ready, null, verified, SECOND))
         .isEqualTo(ready);
     assertThat(
             policy
-                .lowerPriorityWhileClusterHasNoRecords(ready, "b may serve", verified, SECOND)
+                .lowerPriorityIfClusterEmptyAndPeerMayServe(ready, "b may serve", verified, SECOND)
                 .value())
         .isEqualTo(-254);
     assertThat(
-            policy.lowerPriorityWhileClusterHasNoRecords(
+            policy.lowerPriorityIfClusterEmptyAndPeerMayServe(
                 ready, "b may serve", verified, 10 * SECOND))
         .isEqualTo(
             new TrackFileValuePolicy.TrackFileValue(
@@ -143,7 +143,8 @@ class TrackFileValuePolicyTest {
         new TrackFileValuePolicy.TrackFileValue(50, "no majority");
     assertThat(
             policy
-                .lowerPriorityWhileClusterHasNoRecords(alone, "b may serve", FOLLOWER, 10 * SECOND)
+                .lowerPriorityIfClusterEmptyAndPeerMayServe(
+                    alone, "b may serve", FOLLOWER, 10 * SECOND)
                 .value())
         .isZero();
   }

@@ -139,13 +139,13 @@ class VipTest {
             },
             null);
     assertThat(watch.mayHoldVip()).isFalse();
-    assertThat(watch.refreshLocationAndCheckIfChanged()).isTrue();
+    assertThat(watch.refreshVipLocationAndCheckIfChanged()).isTrue();
     broken.set(true);
-    assertThat(watch.refreshLocationAndCheckIfChanged()).isFalse();
+    assertThat(watch.refreshVipLocationAndCheckIfChanged()).isFalse();
     assertThat(watch.mayHoldVip()).isTrue();
     assertThat(watch.warning()).isNotNull();
     broken.set(false);
-    assertThat(watch.refreshLocationAndCheckIfChanged()).isFalse();
+    assertThat(watch.refreshVipLocationAndCheckIfChanged()).isFalse();
     assertThat(watch.warning()).isNull();
   }
 

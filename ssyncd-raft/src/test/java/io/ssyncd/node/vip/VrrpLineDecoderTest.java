@@ -28,8 +28,8 @@ class VrrpLineDecoderTest {
             new VrrpNotification(false, "VI_1", VrrpState.MASTER, 198),
             new VrrpNotification(true, "G", VrrpState.BACKUP, 0),
             new VrrpNotification(false, "a b", VrrpState.FAULT, 0));
-    assertThat(lines.parsedLineCount()).isEqualTo(3);
-    assertThat(lines.malformedLineCount()).isZero();
+    assertThat(lines.parsedNotificationCount()).isEqualTo(3);
+    assertThat(lines.malformedNotificationCount()).isZero();
   }
 
   @Test
@@ -77,7 +77,7 @@ class VrrpLineDecoderTest {
     assertThat(decoded)
         .extracting(VrrpNotification::state)
         .containsExactly(VrrpState.BACKUP, VrrpState.MASTER);
-    assertThat(lines.malformedLineCount()).isEqualTo(2);
+    assertThat(lines.malformedNotificationCount()).isEqualTo(2);
   }
 
   @Test
@@ -85,9 +85,9 @@ class VrrpLineDecoderTest {
     String start = "INSTANCE \"VI_1\" MASTER 100";
     feed(start + " ".repeat(VrrpLineDecoder.MAX_LINE - start.length()) + "\n");
     feed(start + " ".repeat(VrrpLineDecoder.MAX_LINE - start.length() + 1) + "\n");
-    assertThat(lines.malformedLineCount()).isEqualTo(2);
+    assertThat(lines.malformedNotificationCount()).isEqualTo(2);
     feed("INSTANCE \"" + "n".repeat(VrrpNotification.MAX_NAME) + "\" MASTER 100\n");
-    assertThat(lines.parsedLineCount()).isEqualTo(1);
+    assertThat(lines.parsedNotificationCount()).isEqualTo(1);
   }
 
   @Test
@@ -101,7 +101,7 @@ class VrrpLineDecoderTest {
       feed(text.substring(at, next));
       at = next;
     }
-    assertThat(lines.parsedLineCount()).as("seed %d", seed).isEqualTo(40);
-    assertThat(lines.malformedLineCount()).as("seed %d", seed).isEqualTo(20);
+    assertThat(lines.parsedNotificationCount()).as("seed %d", seed).isEqualTo(40);
+    assertThat(lines.malformedNotificationCount()).as("seed %d", seed).isEqualTo(20);
   }
 }

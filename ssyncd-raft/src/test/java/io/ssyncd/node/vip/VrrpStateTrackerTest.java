@@ -33,11 +33,11 @@ class VrrpStateTrackerTest {
   @Test
   void remembersMasterTransitionAfterInstanceReturnsToBackup() {
     reportState("VI_1", VrrpState.BACKUP);
-    assertThat(states.becameMasterWithin(Duration.ofHours(1))).isFalse();
+    assertThat(states.becameVrrpMasterWithin(Duration.ofHours(1))).isFalse();
     reportState("VI_1", VrrpState.MASTER);
     reportState("VI_1", VrrpState.BACKUP);
-    assertThat(states.becameMasterWithin(Duration.ofHours(1))).isTrue();
-    assertThat(states.becameMasterWithin(Duration.ZERO)).isFalse();
+    assertThat(states.becameVrrpMasterWithin(Duration.ofHours(1))).isTrue();
+    assertThat(states.becameVrrpMasterWithin(Duration.ZERO)).isFalse();
   }
 
   @Test

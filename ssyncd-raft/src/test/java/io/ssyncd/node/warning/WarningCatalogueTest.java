@@ -36,7 +36,8 @@ class WarningCatalogueTest {
   void warningsOfFirstReleaseStillCauseSameExitCodes() throws IOException {
     List<String> harmless =
         Files.readAllLines(RELEASED_CODES).stream()
-            .filter(code -> !WarningCatalogue.severityOf(new Warning(code, "")).isUnhealthy())
+            .filter(
+                code -> !WarningCatalogue.severityOf(new Warning(code, "")).makesMemberUnhealthy())
             .toList();
 
     assertThat(harmless)
@@ -59,15 +60,16 @@ class WarningCatalogueTest {
   @Test
   void everyWarningHasShortAdviceAndWellFormedManualText() {
     for (WarningCatalogue entry : WarningCatalogue.values()) {
-      assertThat(entry.advice(entry.createWarning("")))
+      assertThat(entry.adviceForOperator(entry.createWarning("")))
           .as(entry.code())
           .isNotBlank()
           .hasSizeLessThan(76);
       assertThat(entry.title()).as(entry.code()).isNotBlank().doesNotEndWith(".");
-      assertThat(List.of(entry.meaning(), entry.remedyTextForDocumentation()))
+      assertThat(List.of(entry.explanationForDocumentation(), entry.remedyTextForDocumentation()))
           .as(entry.code())
           .allSatisfy(text -> assertThat(text).endsWith(".").doesNotContain("|", "\n"));
-      assertThat(entry.fields()).doesNotContain(WarningField.MEMBER, WarningField.SUBJECT);
+      assertThat(entry.structuredFields())
+          .doesNotContain(WarningField.MEMBER, WarningField.SUBJECT);
     }
   }
 
@@ -104,10 +106,12 @@ class WarningCatalogueTest {
     WarningCatalogue entry = WarningCatalogue.NO_QUORUM;
 
     assertThat(
-            entry.advice(
+            entry.adviceForOperator(
                 entry.createWarning("--last-known", WarningField.LAST_KNOWN.withValue(false))))
         .doesNotContain("--last-known");
-    assertThat(entry.advice(entry.createWarning("", WarningField.LAST_KNOWN.withValue(true))))
+    assertThat(
+            entry.adviceForOperator(
+                entry.createWarning("", WarningField.LAST_KNOWN.withValue(true))))
         .contains("ssyncdctl write all --last-known");
   }
 

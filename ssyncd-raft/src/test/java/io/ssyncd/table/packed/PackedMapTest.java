@@ -62,7 +62,7 @@ class PackedMapTest {
       for (int i = 0; i < 2_000; i++) {
         change(map, generator.nextInt(100) < deletes);
         if (generator.nextInt(400) == 0) {
-          views.put(map.view(), new HashMap<>(model));
+          views.put(map.copyOnWriteView(), new HashMap<>(model));
         }
       }
       assertMatchesModel(map);
@@ -70,7 +70,7 @@ class PackedMapTest {
     views.forEach((view, then) -> assertThat(contents(view)).as("%s", generator).isEqualTo(then));
     List.copyOf(model.keySet()).forEach(key -> remove(map, key));
     assertThat(map.size()).as("%s", generator).isZero();
-    assertThat(map.view().cursor().next()).isFalse();
+    assertThat(map.copyOnWriteView().cursor().next()).isFalse();
     assertThat(sum).as("%s", generator).isZero();
   }
 
@@ -118,7 +118,7 @@ class PackedMapTest {
 
   private void assertMatchesModel(PackedMap map) {
     assertThat(map.size()).as("%s", generator).isEqualTo(model.size());
-    assertThat(contents(map.view())).as("%s", generator).isEqualTo(model);
+    assertThat(contents(map.copyOnWriteView())).as("%s", generator).isEqualTo(model);
     assertThat(sum)
         .as("%s", generator)
         .isEqualTo(model.values().stream().mapToLong(Bytes::hashCode).sum());
@@ -161,7 +161,7 @@ class PackedMapTest {
       }
       assertThat(map.put(record, record.length, this::onRecordRemoved)).isTrue();
       if (Integer.bitCount(number) == 1) {
-        longest.add(map.view().maxSegmentBytes());
+        longest.add(map.copyOnWriteView().maxSegmentBytes());
       }
     }
     assertThat(longest).allSatisfy(length -> assertThat(length).isLessThan(3 * 2 * 2048));

@@ -89,7 +89,7 @@ final class NftDesiredElements {
   private void addElementsFromXtRecentTables(
       RecentToNftConverter converter, ScopeReport.Tally tally) {
     if (!RecentToNftConverter.isAddressToMarkMap(map)) {
-      int count = converter.countEntries(cluster);
+      int count = converter.countEntriesInMatchingTables(cluster);
       String type = NftElementFormatter.formatType(map.key(), map.data());
       tally.refused(
           Reason.TYPE_DIFFERS,
@@ -100,10 +100,10 @@ final class NftDesiredElements {
       return;
     }
     int taken = 0;
-    for (NftEntry entry : converter.convert(map, cluster)) {
+    for (NftEntry entry : converter.convertEntriesToMapElements(map, cluster)) {
       Element known = byKey.get(entry.key());
       boolean isLater = known == null || entry.endMs() > known.endMs();
-      if (isLater && entry.usedMs() > deletedFromClusterAtMs(entry)) {
+      if (isLater && entry.usedMs() > clusterDeletionTimeMs(entry)) {
         put(entry);
         convertedKeys.add(entry.element(map).key());
         taken++;
@@ -123,7 +123,7 @@ final class NftDesiredElements {
   }
 
   /** Returns the keys to look up in the kernel, or empty if the entire map must be listed. */
-  Optional<Collection<Bytes>> keysToLookUp() {
+  Optional<Collection<Bytes>> keysToLookUpInKernel() {
     return records
         .deletedKeys()
         .map(
@@ -156,7 +156,7 @@ final class NftDesiredElements {
    */
   boolean wasDeletedInClusterAfterLastLocalUse(Element localElement, long nowMs) {
     NftEntry entry = NftEntry.of(map, localElement, nowMs);
-    long atMs = deletedFromClusterAtMs(entry);
+    long atMs = clusterDeletionTimeMs(entry);
     if (recent.isPresent() && RecentToNftConverter.isAddressToMarkMap(map)) {
       atMs =
           Math.max(
@@ -173,11 +173,11 @@ final class NftDesiredElements {
   boolean wasDeletedInClusterDuringWrite(Element wanted, long nowMs) {
     NftEntry entry = NftEntry.of(map, wanted, nowMs);
     return cluster.get(NftEntry.key(map.name(), map.key(), entry.key())) == null
-        && deletedFromClusterAtMs(entry) != Long.MIN_VALUE
+        && clusterDeletionTimeMs(entry) != Long.MIN_VALUE
         && !convertedKeys.contains(wanted.key());
   }
 
-  private long deletedFromClusterAtMs(NftEntry entry) {
+  private long clusterDeletionTimeMs(NftEntry entry) {
     return cluster
         .droppedAtMs(NftEntry.key(map.name(), map.key(), entry.key()))
         .orElse(Long.MIN_VALUE);

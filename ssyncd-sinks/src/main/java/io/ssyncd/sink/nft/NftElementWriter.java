@@ -97,12 +97,12 @@ final class NftElementWriter {
    * Returns the number of elements that were skipped because packets had already added or refreshed
    * them.
    */
-  int upToDateCount() {
+  int skippedBecauseUpToDateCount() {
     return upToDateElements;
   }
 
   /** Returns the number of elements that expired before they could be written. */
-  int expiredCount() {
+  int skippedBecauseExpiredCount() {
     return expired;
   }
 
@@ -133,12 +133,12 @@ final class NftElementWriter {
    * @param packetsMayModifyMap whether packets may be modifying the map; if so, existing elements
    *     are read again just before they are replaced
    */
-  void put(List<Element> elements, boolean packetsMayModifyMap)
+  void writeElementsToKernel(List<Element> elements, boolean packetsMayModifyMap)
       throws IOException, InterruptedException, FencedException {
     for (int from = 0; from < elements.size(); from += CHUNK_SIZE) {
       List<Element> chunk = elements.subList(from, Math.min(elements.size(), from + CHUNK_SIZE));
       if (packetsMayModifyMap) {
-        refreshFromKernel(keysAlreadyInMap(chunk));
+        refreshCachedElementsFromKernel(keysAlreadyInMap(chunk));
       }
       writeBatchWithRetries(selectElementsStillToWrite(chunk), 1);
       done += chunk.size();
@@ -190,7 +190,7 @@ final class NftElementWriter {
       throws IOException, InterruptedException, FencedException {
     long lateMs = writeDurationMs;
     for (int tries = 1; lateMs > SLOW_MS && tries < MAX_ATTEMPTS; tries++) {
-      refreshFromKernel(sent.stream().map(Element::key).toList());
+      refreshCachedElementsFromKernel(sent.stream().map(Element::key).toList());
       long most = lateMs + SLOW_MS;
       List<Element> late = sent.stream().filter(each -> expiresTooLate(each, most)).toList();
       if (late.isEmpty()) {
@@ -234,7 +234,7 @@ final class NftElementWriter {
         if (tries == MAX_ATTEMPTS) {
           throw new IOException("the kernel refuses to delete elements: " + refusals.get(0).why());
         }
-        refreshFromKernel(rest);
+        refreshCachedElementsFromKernel(rest);
         rest = rest.stream().filter(existing::containsKey).toList();
       }
     }
@@ -242,7 +242,7 @@ final class NftElementWriter {
   }
 
   /** Looks up the given keys in the kernel and updates the cached elements. */
-  void refreshFromKernel(Collection<Bytes> keys) throws IOException {
+  void refreshCachedElementsFromKernel(Collection<Bytes> keys) throws IOException {
     if (!keys.isEmpty()) {
       List<Element> found = maps.get(map, keys);
       keys.forEach(existing::remove);
@@ -307,7 +307,7 @@ final class NftElementWriter {
       }
     }
     if (changed) {
-      refreshFromKernel(rest.stream().map(Element::key).toList());
+      refreshCachedElementsFromKernel(rest.stream().map(Element::key).toList());
     }
     return rest;
   }

@@ -53,7 +53,7 @@ public final class NftEndpoint implements Endpoint {
   /** Creates an endpoint that accesses the maps through {@code opener}. */
   NftEndpoint(NftConfig config, MapsOpener opener) {
     this.maps = new SharedNftConnection(opener);
-    WrittenNftMapTracker written = new WrittenNftMapTracker(maps);
+    NftMapContentLossDetector written = new NftMapContentLossDetector(maps);
     this.source = new NftSource(config, opener, written::wasRecreated, written::lastWrittenRecord);
     this.sink = new NftSink(config, maps, written, source::has);
     this.check =
@@ -69,7 +69,7 @@ public final class NftEndpoint implements Endpoint {
             new ReadinessPoller.Check() {
               @Override
               public Readiness run(TableView table) throws IOException {
-                written.checkForLostElements();
+                written.markMapsWithLostElementsForRewrite();
                 return check.run(table);
               }
 
@@ -82,11 +82,11 @@ public final class NftEndpoint implements Endpoint {
 
   @Override
   public Optional<Readiness> readiness(TableView table) {
-    return Optional.of(readiness.latestResult(table));
+    return Optional.of(readiness.currentReadiness(table));
   }
 
   @Override
-  public Map<String, Boolean> optionalHostFeatures() {
+  public Map<String, Boolean> presenceOfOptionalHostFeatures() {
     return check.rulePresenceByDescription();
   }
 
@@ -131,7 +131,7 @@ public final class NftEndpoint implements Endpoint {
 
   @Override
   public boolean takesIn(Scope other) {
-    return sink.isXtRecentTableWrittenToNftMap(other);
+    return sink.convertsXtRecentTableToNftMap(other);
   }
 
   @Override

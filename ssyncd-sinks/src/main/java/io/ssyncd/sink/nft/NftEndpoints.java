@@ -63,8 +63,8 @@ public final class NftEndpoints implements EndpointFactory {
   }
 
   @Override
-  public List<Warning> checkHost() {
-    return new NftHostCheck(
+  public List<Warning> findMissingHostPrerequisites() {
+    return new NftConfigPreflightCheck(
             config, HostMaps::open, new IpForwardingSettings(Path.of("/proc/sys/net")))
         .findWarnings();
   }

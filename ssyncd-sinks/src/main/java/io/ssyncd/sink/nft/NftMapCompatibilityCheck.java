@@ -33,14 +33,14 @@ final class NftMapCompatibilityCheck {
    */
   private record LastSuccessfulCheck(MapShape map, String digest) {}
 
-  private final NftRecordRouter scopes;
+  private final RecordToNftMapAssigner scopes;
   private final Map<String, LastSuccessfulCheck> passed = new HashMap<>();
 
-  NftMapCompatibilityCheck(NftRecordRouter scopes) {
+  NftMapCompatibilityCheck(RecordToNftMapAssigner scopes) {
     this.scopes = scopes;
   }
 
-  Readiness check(MapShape map, TableView table) {
+  Readiness checkMapCanHoldReplicatedElements(MapShape map, TableView table) {
     Scope scope = new Scope(Kind.NFT, map.name());
     if (scopes.findXtRecentConverterForMap(map.name()).isPresent()
         && !RecentToNftConverter.isAddressToMarkMap(map)) {
@@ -54,7 +54,8 @@ final class NftMapCompatibilityCheck {
       return Readiness.READY;
     }
     List<SessionRecord> records = table.records(scope);
-    Readiness result = checkType(map, records).worseOf(checkSize(map, records));
+    Readiness result =
+        checkElementTypesMatchMap(map, records).worseOf(checkMapIsLargeEnough(map, records));
     if (!result.isProblem()) {
       passed.put(map.name(), inputs);
     }
@@ -66,7 +67,7 @@ final class NftMapCompatibilityCheck {
     passed.keySet().retainAll(maps);
   }
 
-  private static Readiness checkType(MapShape map, List<SessionRecord> records) {
+  private static Readiness checkElementTypesMatchMap(MapShape map, List<SessionRecord> records) {
     long nowMs = System.currentTimeMillis();
     return records.stream()
         .limit(TYPE_SAMPLE)
@@ -89,7 +90,7 @@ final class NftMapCompatibilityCheck {
    * Checks that the unexpired records fit into the map. They can exceed its size only if the
    * leader's map is larger.
    */
-  private static Readiness checkSize(MapShape map, List<SessionRecord> records) {
+  private static Readiness checkMapIsLargeEnough(MapShape map, List<SessionRecord> records) {
     long limit = map.size() * (100L + TOLERANCE_PERCENT) / 100;
     if (map.size() == 0 || records.size() <= limit) {
       return Readiness.READY;

@@ -139,7 +139,7 @@ final class NftMapEraser {
       throws IOException, InterruptedException, FencedException {
     Map<Bytes, Element> existing = new HashMap<>();
     NftElementWriter writer = new NftElementWriter(maps, map, Fence.NONE, existing);
-    writer.refreshFromKernel(NftDesiredElements.toKernelKeys(map, keys));
+    writer.refreshCachedElementsFromKernel(NftDesiredElements.toKernelKeys(map, keys));
     int deletedCount = writer.remove(List.copyOf(existing.keySet()));
     log.info("Purged {} elements from the nftables map {}.", deletedCount, map.name());
     return deletedCount;

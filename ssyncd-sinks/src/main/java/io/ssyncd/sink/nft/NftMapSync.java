@@ -94,19 +94,19 @@ final class NftMapSync {
     }
     // Read each element from the kernel again before removing it. An element must stay if its
     // client has sent a packet since the removal was planned.
-    writer.refreshFromKernel(dropped);
+    writer.refreshCachedElementsFromKernel(dropped);
     dropped.removeIf(
         key -> {
           Element current = existing.get(key);
           return current == null || !shouldRemoveBecauseDeletedInCluster(current);
         });
     tally.removed(writer.remove(dropped));
-    writer.put(writes, !order.routine() || order.mayProxyBeServingClients());
+    writer.writeElementsToKernel(writes, !order.routine() || order.mayProxyBeServingClients());
     tally
-        .unchanged(writer.upToDateCount())
+        .unchanged(writer.skippedBecauseUpToDateCount())
         .refused(
             Reason.EXPIRED,
-            writer.expiredCount(),
+            writer.skippedBecauseExpiredCount(),
             "the elements expired before they could be written")
         .refused(Reason.TABLE_FULL, writer.skippedBecauseMapFullCount(), mapFullMessage());
     writer
@@ -122,8 +122,8 @@ final class NftMapSync {
    * Updates the sample that is used to detect lost elements: adds the replicated elements that are
    * now in the map, and drops the deleted ones.
    */
-  void updateSampleOfWrittenElements(WrittenNftElementSample sample) {
-    sample.recordWrite(
+  void updateSampleOfWrittenElements(NftElementLossDetectionSample sample) {
+    sample.updateSampleAfterWrite(
         existing.values().stream().filter(each -> wanted.containsKey(each.key())), dropped);
   }
 
@@ -159,13 +159,13 @@ final class NftMapSync {
    * up by key before it counts as deleted.
    */
   private void loadExistingElements(NftElementWriter writer) throws IOException {
-    Optional<Collection<Bytes>> keys = wanted.keysToLookUp();
+    Optional<Collection<Bytes>> keys = wanted.keysToLookUpInKernel();
     if (keys.isPresent()) {
-      writer.refreshFromKernel(keys.get());
+      writer.refreshCachedElementsFromKernel(keys.get());
       return;
     }
     maps.list(map, each -> existing.put(each.key(), each));
-    writer.refreshFromKernel(
+    writer.refreshCachedElementsFromKernel(
         wanted.allElements().stream()
             .map(Element::key)
             .filter(key -> !existing.containsKey(key) && seenByPoller.test(key))
@@ -273,8 +273,9 @@ final class NftMapSync {
    */
   private void verifyWrittenElements(NftElementWriter writer) throws IOException {
     List<Element> written = writer.writtenElements();
-    if (wanted.keysToLookUp().isPresent() || written.size() * LOOKUP_COST_RATIO < existing.size()) {
-      writer.refreshFromKernel(written.stream().map(Element::key).toList());
+    if (wanted.keysToLookUpInKernel().isPresent()
+        || written.size() * LOOKUP_COST_RATIO < existing.size()) {
+      writer.refreshCachedElementsFromKernel(written.stream().map(Element::key).toList());
     } else if (!written.isEmpty()) {
       existing.clear();
       maps.list(map, each -> existing.put(each.key(), each));
@@ -284,7 +285,7 @@ final class NftMapSync {
     for (int rechecks = 0; rechecks < MAX_RECHECKS; rechecks++) {
       List<Bytes> off =
           written.stream().filter(each -> !isUpToDate(each)).map(Element::key).toList();
-      writer.refreshFromKernel(off);
+      writer.refreshCachedElementsFromKernel(off);
     }
     for (Element each : written) {
       Element current = existing.get(each.key());

@@ -50,7 +50,7 @@ final class NftReadiness implements ReadinessPoller.Check {
 
   private final NftConfig config;
   private final MapsOpener opener;
-  private final NftRecordRouter scopes;
+  private final RecordToNftMapAssigner scopes;
   private final NftBackendSets backends;
   private final IpForwardingSettings forwarding;
   private final TableFiles recentTables;
@@ -80,7 +80,7 @@ final class NftReadiness implements ReadinessPoller.Check {
       TableFiles recentTables) {
     this.config = config;
     this.opener = opener;
-    this.scopes = new NftRecordRouter(config);
+    this.scopes = new RecordToNftMapAssigner(config);
     this.backends = new NftBackendSets(config.backends());
     this.forwarding = forwarding;
     this.recentTables = recentTables;
@@ -112,7 +112,9 @@ final class NftReadiness implements ReadinessPoller.Check {
     for (String name : expected) {
       MapShape map = selected.get(name);
       Readiness found =
-          map == null ? readinessForMissingMap(name) : checkMap(map, mapsWithRecords, table);
+          map == null
+              ? unavailableBecauseMapIsMissing(name)
+              : checkMap(map, mapsWithRecords, table);
       boolean isGlob = name.contains("*") || name.contains("?");
       if (found.isProblem()
           && (isGlob ? !unmigrated.isEmpty() : unmigrated.contains(tableNameOfMap(name)))) {
@@ -136,7 +138,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     return result;
   }
 
-  private static Readiness readinessForMissingMap(String name) {
+  private static Readiness unavailableBecauseMapIsMissing(String name) {
     return Readiness.unavailable("the map " + name + " is missing");
   }
 
@@ -166,7 +168,9 @@ final class NftReadiness implements ReadinessPoller.Check {
     if (hasRecords && emptySet != null) {
       result = result.worseOf(Readiness.notReady("the set of backends " + emptySet + " is empty"));
     }
-    return hasRecords ? result.worseOf(compatibilityCheck.check(map, table)) : result;
+    return hasRecords
+        ? result.worseOf(compatibilityCheck.checkMapCanHoldReplicatedElements(map, table))
+        : result;
   }
 
   private Set<String> selectedMapNamesExcept(MapShape map) {

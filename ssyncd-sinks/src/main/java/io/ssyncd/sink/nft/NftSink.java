@@ -43,11 +43,11 @@ public final class NftSink implements SessionSink {
   private static final Logger log = LoggerFactory.getLogger(NftSink.class);
 
   private final SharedNftConnection maps;
-  private final NftRecordRouter scopes;
+  private final RecordToNftMapAssigner scopes;
   private final NftBackendSets backends;
   private final BiPredicate<MapShape, Bytes> seenByPoller;
   private final NftWarningChecker warningChecker;
-  private final WrittenNftMapTracker written;
+  private final NftMapContentLossDetector written;
   private final ScopeWarnings warnings = new ScopeWarnings(Kind.NFT);
   private volatile Optional<Warning> missingMapsWarning = Optional.empty();
 
@@ -60,10 +60,10 @@ public final class NftSink implements SessionSink {
   NftSink(
       NftConfig config,
       SharedNftConnection maps,
-      WrittenNftMapTracker written,
+      NftMapContentLossDetector written,
       BiPredicate<MapShape, Bytes> seenByPoller) {
     this.maps = maps;
-    this.scopes = new NftRecordRouter(config);
+    this.scopes = new RecordToNftMapAssigner(config);
     this.backends = new NftBackendSets(config.backends());
     this.seenByPoller = seenByPoller;
     this.warningChecker = new NftWarningChecker(maps, scopes);
@@ -82,7 +82,7 @@ public final class NftSink implements SessionSink {
 
   /** Checks for maps that have replicated elements but do not exist on this host. */
   void checkForMissingMaps(TableView replicatedState) {
-    missingMapsWarning = warningChecker.findMissingMaps(replicatedState, missingMapsWarning);
+    missingMapsWarning = warningChecker.warningForMissingMaps(replicatedState, missingMapsWarning);
   }
 
   /** Returns the warning from the last check for missing maps, if there was one. */
@@ -112,7 +112,7 @@ public final class NftSink implements SessionSink {
     ScopeFailures failures = new ScopeFailures("map", "written");
     List<ScopeReport> reports;
     try {
-      reports = maps.runExclusively(in -> write(mapOrder, in, failures));
+      reports = maps.runWithConnectionLocked(in -> write(mapOrder, in, failures));
     } catch (IOException e) {
       warnings.warn(
           NftWarningChecker.UNAVAILABLE,
@@ -146,7 +146,7 @@ public final class NftSink implements SessionSink {
             .collect(Collectors.groupingBy(record -> record.key().scope()));
     for (Map.Entry<Scope, List<SessionRecord>> each : byMap.entrySet()) {
       int unused =
-          maps.runExclusively(
+          maps.runWithConnectionLocked(
               in -> writeOnlyGivenRecordsToMap(order, in, each.getKey(), each.getValue()));
     }
   }
@@ -271,10 +271,10 @@ public final class NftSink implements SessionSink {
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
-      write.updateSampleOfWrittenElements(written.sampleFor(map));
+      write.updateSampleOfWrittenElements(written.sampleOfElementsWrittenTo(map));
     }
     warnOfTypeMismatchOrNearlyFullMap(map, Math.max(elements, records.size()), report);
-    return Optional.of(order.routine() ? report : logReport(report));
+    return Optional.of(order.routine() ? report : logAndReturnReport(report));
   }
 
   /**
@@ -318,7 +318,7 @@ public final class NftSink implements SessionSink {
               + " elements do not fit the type of the nftables map "
               + map.name()
               + " and are not written. Example: "
-              + Redaction.markPrivate(example));
+              + Redaction.markAsPossiblyIdentifyingClient(example));
     }
     if (NftWarningChecker.isNearlyFull(map, elementCount)) {
       warnings.warn(
@@ -350,7 +350,7 @@ public final class NftSink implements SessionSink {
         .report();
   }
 
-  private static ScopeReport logReport(ScopeReport report) {
+  private static ScopeReport logAndReturnReport(ScopeReport report) {
     log.info(
         "Write to {} finished: {} written, {} unchanged, {} removed, {} refused, {} mismatched on"
             + " read-back, {} only in the kernel.",
@@ -365,7 +365,8 @@ public final class NftSink implements SessionSink {
       log.info(
           "Some elements could not be written to {}. Example: {}",
           report.scope(),
-          Redaction.markPrivate(report.examples().stream().findFirst().orElse("")));
+          Redaction.markAsPossiblyIdentifyingClient(
+              report.examples().stream().findFirst().orElse("")));
     }
     return report;
   }
@@ -373,7 +374,7 @@ public final class NftSink implements SessionSink {
   /**
    * Returns whether this host writes the entries of the given xt_recent table into an nftables map.
    */
-  boolean isXtRecentTableWrittenToNftMap(Scope sourceScope) {
+  boolean convertsXtRecentTableToNftMap(Scope sourceScope) {
     return sourceScope.kind() != Kind.NFT && !scopes.destinationMapsFor(sourceScope).isEmpty();
   }
 
@@ -413,7 +414,7 @@ public final class NftSink implements SessionSink {
   private <T> T runEraseOperation(EraseOperation<T> operation)
       throws IOException, InterruptedException {
     try {
-      return maps.runExclusively(
+      return maps.runWithConnectionLocked(
           in -> {
             written.resetLostElementDetection();
             return operation.apply(in, new NftMapEraser(in));

@@ -28,10 +28,10 @@ final class NftWarningChecker {
   private static final int NEARLY_FULL_PERCENT = 90;
 
   private final SharedNftConnection maps;
-  private final NftRecordRouter scopes;
+  private final RecordToNftMapAssigner scopes;
   private volatile @Nullable TableView cluster;
 
-  NftWarningChecker(SharedNftConnection maps, NftRecordRouter scopes) {
+  NftWarningChecker(SharedNftConnection maps, RecordToNftMapAssigner scopes) {
     this.maps = maps;
     this.scopes = scopes;
   }
@@ -80,11 +80,12 @@ final class NftWarningChecker {
    * @param previousWarning the previous result, which is returned if the maps cannot be queried
    *     right now
    */
-  Optional<Warning> findMissingMaps(TableView replicatedState, Optional<Warning> previousWarning) {
-    return maps.tryQuery(in -> findMissingMaps(in, replicatedState), previousWarning);
+  Optional<Warning> warningForMissingMaps(
+      TableView replicatedState, Optional<Warning> previousWarning) {
+    return maps.tryQuery(in -> warningForMissingMaps(in, replicatedState), previousWarning);
   }
 
-  private Optional<Warning> findMissingMaps(NftMaps kernelMaps, TableView replicatedState)
+  private Optional<Warning> warningForMissingMaps(NftMaps kernelMaps, TableView replicatedState)
       throws IOException {
     List<String> missing = new ArrayList<>();
     for (String map : scopes.mapsWithRecords(replicatedState)) {

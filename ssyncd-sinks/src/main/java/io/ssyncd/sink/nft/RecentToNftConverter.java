@@ -74,7 +74,7 @@ final class RecentToNftConverter {
   }
 
   /** Returns the total number of replicated entries in the matching xt_recent tables. */
-  int countEntries(TableView replicatedState) {
+  int countEntriesInMatchingTables(TableView replicatedState) {
     return replicatedState.counts().entrySet().stream()
         .filter(each -> matchesXtRecentTablePattern(each.getKey()))
         .mapToInt(Map.Entry::getValue)
@@ -86,7 +86,7 @@ final class RecentToNftConverter {
    * different IP version than the map are skipped. An element's value is the firewall mark of the
    * backend that the client used last.
    */
-  Collection<NftEntry> convert(MapShape map, TableView replicatedState) {
+  Collection<NftEntry> convertEntriesToMapElements(MapShape map, TableView replicatedState) {
     int length = map.key().bytes();
     Map<Bytes, NftEntry> latest = new HashMap<>();
     for (Scope scope : replicatedState.counts().keySet()) {

@@ -31,7 +31,7 @@ final class SharedNftConnection implements AutoCloseable {
 
   /** A read-only query that the kernel responds to immediately. */
   @FunctionalInterface
-  interface QuickMapQuery<T> {
+  interface NonBlockingMapQuery<T> {
     T apply(NftMaps maps) throws IOException;
   }
 
@@ -40,11 +40,11 @@ final class SharedNftConnection implements AutoCloseable {
   }
 
   /** Waits for exclusive access to the connection, and then runs the operation. */
-  <T> T runExclusively(BlockingMapOperation<T> work)
+  <T> T runWithConnectionLocked(BlockingMapOperation<T> work)
       throws IOException, InterruptedException, FencedException {
     lock.lockInterruptibly();
     try {
-      return work.apply(getOrOpen());
+      return work.apply(getOrOpenConnection());
     } catch (IOException e) {
       closeUnlessErrorIsMissingMap(e);
       throw e;
@@ -58,12 +58,12 @@ final class SharedNftConnection implements AutoCloseable {
    * connection is busy or closed. Also returns {@code fallback} if netlink is unavailable, because
    * running the nft program instead would be too slow.
    */
-  <T> T tryQuery(QuickMapQuery<T> query, T fallback) {
+  <T> T tryQuery(NonBlockingMapQuery<T> query, T fallback) {
     if (HostMaps.withoutNetlink().isPresent() || !lock.tryLock()) {
       return fallback;
     }
     try {
-      return closed ? fallback : query.apply(getOrOpen());
+      return closed ? fallback : query.apply(getOrOpenConnection());
     } catch (IOException e) {
       closeUnlessErrorIsMissingMap(e);
       log.debug("Cannot query the nftables maps: {}", e.toString());
@@ -73,7 +73,7 @@ final class SharedNftConnection implements AutoCloseable {
     }
   }
 
-  private NftMaps getOrOpen() throws IOException {
+  private NftMaps getOrOpenConnection() throws IOException {
     NftMaps now = open;
     if (now == null) {
       now = opener.open();

@@ -143,7 +143,7 @@ public final class BackupListener implements AutoCloseable {
         connections.size(),
         connections.stream().mapToInt(LegacyBackupConnection::queuedChanges).max().orElse(0),
         config.maxWaiting(),
-        counters.frameCount(),
+        counters.sentFrameCount(),
         counters.unsentChangeCountsByReason(),
         counters.disconnectsByReason(),
         counters.hasSeenMultiServicePoundListener());
@@ -163,7 +163,8 @@ public final class BackupListener implements AutoCloseable {
                   + " changes were not sent to legacy backups, because the legacy protocol cannot"
                   + " carry a listener, service or backend ID over 255."));
     }
-    if (connections.stream().anyMatch(LegacyBackupConnection::hasUnmappableSessions)) {
+    if (connections.stream()
+        .anyMatch(LegacyBackupConnection::hasSessionsWithNoLocalServiceOrBackend)) {
       all.add(
           WarningCatalogue.OLD_BACKUP_PLACES.createWarning(
               counters
@@ -188,9 +189,10 @@ public final class BackupListener implements AutoCloseable {
       if (wanted && server == null) {
         openServerSocket();
       } else if (!wanted && server != null) {
-        stopServing(closed ? "ssyncd is shutting down" : "this member is no longer the leader");
+        closePortAndDisconnectLegacyBackups(
+            closed ? "ssyncd is shutting down" : "this member is no longer the leader");
       }
-      removeFailedConnections();
+      closeAndRemoveFailedConnections();
     } catch (RuntimeException e) {
       log.error("Unexpected error while managing the connections of legacy backups.", e);
     }
@@ -293,10 +295,12 @@ public final class BackupListener implements AutoCloseable {
     socket.close();
   }
 
-  private void removeFailedConnections() {
+  private void closeAndRemoveFailedConnections() {
     for (LegacyBackupConnection connection : connections) {
       String why =
-          connection.isClosed() ? null : connection.disconnectReason(config.patience().toNanos());
+          connection.isClosed()
+              ? null
+              : connection.findReasonToDisconnect(config.patience().toNanos());
       if (why != null) {
         counters.countDisconnect(why);
         log.warn(
@@ -312,7 +316,7 @@ public final class BackupListener implements AutoCloseable {
     }
   }
 
-  private void stopServing(String why) {
+  private void closePortAndDisconnectLegacyBackups(String why) {
     log.info("Stopped serving legacy backups, because {}.", why);
     closeQuietly(server);
     server = null;

@@ -98,12 +98,12 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
    * Returns whether some sessions cannot be sent because this host's Pound lacks their service or
    * backend.
    */
-  boolean hasUnmappableSessions() {
+  boolean hasSessionsWithNoLocalServiceOrBackend() {
     return hasUnmappableSessions;
   }
 
   /** Returns the reason why the backup must be disconnected, or null if it may stay connected. */
-  @Nullable String disconnectReason(long writeTimeoutNanos) {
+  @Nullable String findReasonToDisconnect(long writeTimeoutNanos) {
     long since = writingSince;
     if (since != 0 && System.nanoTime() - since > writeTimeoutNanos) {
       return "does-not-read";
@@ -189,12 +189,13 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
    */
   void sendLoop() {
     try {
-      LegacySessionIndexMapper positions = new LegacySessionIndexMapper(localRecords, table);
+      StableIdToPoundPositionMapper positions =
+          new StableIdToPoundPositionMapper(localRecords, table);
       LegacyBackupFrameWriter frames =
           new LegacyBackupFrameWriter(
               new WriteTimingOutputStream(socket.getOutputStream()), stamps, positions, counters);
       while (!closed.get()) {
-        if (fullDumpRequested || positions.hasAnySessionBecomeMappable()) {
+        if (fullDumpRequested || positions.hasMissingServiceOrBackendAppeared()) {
           fullDumpRequested = false;
           sendFullDump(frames);
         }
@@ -203,7 +204,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
           depth.addAndGet(-change.sizeInQueue());
           send(change.entry(), frames);
         }
-        hasUnmappableSessions = positions.hasUnmappableSessions();
+        hasUnmappableSessions = positions.hasSessionsWithNoLocalServiceOrBackend();
         if (waiting.isEmpty()) {
           frames.flush();
         }

@@ -12,7 +12,7 @@ final class LegacyBackupCounters {
   private final ConcurrentSkipListMap<String, AtomicLong> dropped = new ConcurrentSkipListMap<>();
   private volatile boolean multipleServicesSent;
 
-  void countFrame() {
+  void countSentFrame() {
     frames.incrementAndGet();
   }
 
@@ -28,7 +28,7 @@ final class LegacyBackupCounters {
     multipleServicesSent = true;
   }
 
-  long frameCount() {
+  long sentFrameCount() {
     return frames.get();
   }
 

@@ -32,7 +32,7 @@ final class LegacyBackupFrameWriter {
 
   private final OutputStream out;
   private final Stamps stamps;
-  private final LegacySessionIndexMapper indexMapper;
+  private final StableIdToPoundPositionMapper indexMapper;
   private final LegacyBackupCounters counters;
   private final ByteBuffer chunk = ByteBuffer.allocate(CHUNK_BYTES);
 
@@ -47,7 +47,7 @@ final class LegacyBackupFrameWriter {
   LegacyBackupFrameWriter(
       OutputStream out,
       Stamps stamps,
-      LegacySessionIndexMapper indexMapper,
+      StableIdToPoundPositionMapper indexMapper,
       LegacyBackupCounters counters) {
     this.out = out;
     this.stamps = stamps;
@@ -64,7 +64,7 @@ final class LegacyBackupFrameWriter {
   }
 
   private void sendPut(HttpSession replicatedSession) throws IOException {
-    HttpSession session = indexMapper.toLocalIndexes(replicatedSession);
+    HttpSession session = indexMapper.toPositionsInLocalPoundConfig(replicatedSession);
     if (session == null) {
       counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
@@ -74,10 +74,10 @@ final class LegacyBackupFrameWriter {
     if (newer || !checkSendableAndCountIfNot(PairEncoder.refusal(session))) {
       return;
     }
-    detectListenerWithMultipleServices(session.key());
+    recordIfListenerHasMultipleServices(session.key());
     sentScopes.add(session.key().scope());
     PairEncoder.session(session, flushIfFullAndGetBuffer());
-    counters.countFrame();
+    counters.countSentFrame();
   }
 
   /**
@@ -85,7 +85,7 @@ final class LegacyBackupFrameWriter {
    * legacy backup (the old C++ ssyncd) keeps only the service that appeared last, so it loses the
    * other service's sessions.
    */
-  private void detectListenerWithMultipleServices(HttpKey key) {
+  private void recordIfListenerHasMultipleServices(HttpKey key) {
     Long before = serviceOf.putIfAbsent(key.farm() + "/" + key.listener(), key.service());
     if (before != null && before != key.service()) {
       counters.recordMultiServicePoundListener();
@@ -105,7 +105,7 @@ final class LegacyBackupFrameWriter {
     }
     sentScopes.add(entry.key().scope());
     PairEncoder.entry(entry.key(), entry.ttl(), jiffies, flushIfFullAndGetBuffer());
-    counters.countFrame();
+    counters.countSentFrame();
   }
 
   void sendMutation(Mutation mutation) throws IOException, InterruptedException {
@@ -114,7 +114,7 @@ final class LegacyBackupFrameWriter {
     } else if (mutation instanceof Mutation.Delete delete) {
       sendDelete(delete.key());
     } else {
-      clearScope(mutation.scope());
+      sendClearOfFarmOrTable(mutation.scope());
     }
   }
 
@@ -124,12 +124,12 @@ final class LegacyBackupFrameWriter {
     } else if (key instanceof RecentKey recent
         && checkSendableAndCountIfNot(PairEncoder.refusal(recent))) {
       PairEncoder.entryGone(recent, flushIfFullAndGetBuffer());
-      counters.countFrame();
+      counters.countSentFrame();
     }
   }
 
   private void sendDelete(HttpKey replicatedKey) throws IOException {
-    HttpKey key = indexMapper.toLocalIndexes(replicatedKey);
+    HttpKey key = indexMapper.toPositionsInLocalPoundConfig(replicatedKey);
     if (key == null) {
       counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
@@ -142,26 +142,26 @@ final class LegacyBackupFrameWriter {
       sendPut(other);
     } else if (checkSendableAndCountIfNot(PairEncoder.refusal(key))) {
       PairEncoder.sessionGone(key, flushIfFullAndGetBuffer());
-      counters.countFrame();
+      counters.countSentFrame();
     }
   }
 
   void sendClearForMatchingFarmsOrTables(Entry.Operation.Clear clear) throws IOException {
     for (Scope scope : Set.copyOf(sentScopes)) {
       if (scope.kind() == clear.kind() && (clear.scope() == null || scope.equals(clear.scope()))) {
-        clearScope(scope);
+        sendClearOfFarmOrTable(scope);
       }
     }
   }
 
-  private void clearScope(Scope scope) throws IOException {
+  private void sendClearOfFarmOrTable(Scope scope) throws IOException {
     if (sentScopes.remove(scope)) {
       if (scope.kind() == Kind.HTTP) {
         PairEncoder.farmCleared(scope.name(), flushIfFullAndGetBuffer());
       } else {
         PairEncoder.tableFlushed(scope.name(), flushIfFullAndGetBuffer());
       }
-      counters.countFrame();
+      counters.countSentFrame();
     }
   }
 

@@ -72,7 +72,7 @@ public final class PoundEndpoint implements Endpoint {
   private final PoundSource source;
   private final PoundSink sink;
   private final Optional<MaintenanceLink> maintenance;
-  private final PoundConfigSessionMismatchDetector unmappableSessions;
+  private final UnrestorablePoundSessionDetector unmappableSessions;
   private final PoundMonitor monitor;
   private final ReadinessPoller liveness;
   private final ReadinessPoller unmappableScan;
@@ -119,7 +119,7 @@ public final class PoundEndpoint implements Endpoint {
     this.source = new PoundSource(link, worker);
     this.maintenance = tool.map(found -> new MaintenanceLink(link, found, kept));
     this.sink = new PoundSink(link, tool, maintenance);
-    this.unmappableSessions = new PoundConfigSessionMismatchDetector(link);
+    this.unmappableSessions = new UnrestorablePoundSessionDetector(link);
     sink.setChangeListener(unmappableSessions::onMutationsApplied);
     this.monitor = new PoundMonitor(link);
     this.liveness =
@@ -339,8 +339,8 @@ public final class PoundEndpoint implements Endpoint {
   public Optional<Readiness> readiness(TableView table) {
     Readiness polled =
         liveness
-            .latestResult(table)
-            .worseOf(unmappableScan.latestResult(table))
+            .currentReadiness(table)
+            .worseOf(unmappableScan.currentReadiness(table))
             .worseOf(unmappableSessions.readiness());
     return Optional.of(polled.worseOf(monitor.readinessBasedOnConnectionState()));
   }
@@ -350,7 +350,7 @@ public final class PoundEndpoint implements Endpoint {
    *
    * <p>Always returns READY, because the background poller that runs this method requires a return
    * value. The real result depends on the current Raft role, and is available from {@link
-   * PoundConfigSessionMismatchDetector#readiness}.
+   * UnrestorablePoundSessionDetector#readiness}.
    */
   private Readiness scanForSessionsPoundWouldRefuse(TableView replicatedState) {
     unmappableSessions.rescanIfPoundMayRefuseSessions(replicatedState);

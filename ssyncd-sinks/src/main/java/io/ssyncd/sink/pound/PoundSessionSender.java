@@ -26,14 +26,14 @@ import java.util.concurrent.TimeUnit;
  */
 final class PoundSessionSender {
   private final Feed feed;
-  private final PoundSessionView poundSessions;
+  private final PresumedPoundSessions poundSessions;
   private final PoundTimestampConverter time;
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.MAX_SEND);
   private final List<HttpSession> chunk = new ArrayList<>();
   private int sent;
   private volatile int remaining = -1;
 
-  PoundSessionSender(Feed feed, PoundSessionView poundSessions, PoundTimestampConverter time) {
+  PoundSessionSender(Feed feed, PresumedPoundSessions poundSessions, PoundTimestampConverter time) {
     this.time = time;
     this.feed = feed;
     this.poundSessions = poundSessions;
@@ -43,13 +43,13 @@ final class PoundSessionSender {
    * Returns how many sessions the running write has yet to send, or empty if sending has not
    * started.
    */
-  OptionalLong remainingSessions() {
+  OptionalLong unsentSessionCount() {
     int now = remaining;
     return now < 0 ? OptionalLong.empty() : OptionalLong.of(now);
   }
 
   /**
-   * Marks the write as finished, so that {@link #remainingSessions} returns empty. Call only after
+   * Marks the write as finished, so that {@link #unsentSessionCount} returns empty. Call only after
    * the written sessions have been verified, because the verification is part of the write.
    */
   void markNoWriteInProgress() {
@@ -89,7 +89,7 @@ final class PoundSessionSender {
     }
     long began = System.nanoTime();
     boolean done = false;
-    poundSessions.markSent(chunk);
+    poundSessions.markSentToPound(chunk);
     try {
       pound.send(buffer.flip());
       done = true;

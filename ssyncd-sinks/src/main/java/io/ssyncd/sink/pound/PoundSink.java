@@ -42,8 +42,8 @@ import org.slf4j.LoggerFactory;
  * write; see {@link PoundWriteVerifier}.
  *
  * <p>A follower's background write compares only the changed sessions and usually needs no dump;
- * see {@link PoundSessionView}. A newly elected leader does the same, and verifies its write in the
- * background; see {@link PromotionWriteVerifier}.
+ * see {@link PresumedPoundSessions}. A newly elected leader does the same, and verifies its write
+ * in the background; see {@link PromotionWriteVerifier}.
  *
  * <p>A session is sent only if the configuration that Pound loaded has its service and backend,
  * because an invalid service index crashes Pound. Pound has no command to delete sessions, so
@@ -51,7 +51,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>While Pound stores a written session, it does not report the sessions that clients create or
  * use. Every write that may have overlapped with client traffic is therefore followed by a dump.
- * {@link CatchUpDumpScheduler} requests that dump if the write itself did not.
+ * {@link PoundDumpAfterWriteScheduler} requests that dump if the write itself did not.
  */
 public final class PoundSink implements SessionSink {
   private static final Logger log = LoggerFactory.getLogger(PoundSink.class);
@@ -80,13 +80,13 @@ public final class PoundSink implements SessionSink {
   private final Optional<PoundctlSessionLister> tool;
   private final Optional<MaintenanceLink> maintenance;
   private final DirtySessionKeys changed;
-  private final LostPoundSessionTracker lost;
-  private final PoundSessionView poundSessions;
+  private final PoundSessionRewriteTracker lost;
+  private final PresumedPoundSessions poundSessions;
   private final PoundSessionSender writer;
   private final PromotionWriteVerifier promotionReadBack;
   private volatile Consumer<List<Mutation>> changeListener = mutations -> {};
   private final ReentrantLock writeLock = new ReentrantLock();
-  private final CatchUpDumpScheduler catchUp;
+  private final PoundDumpAfterWriteScheduler catchUp;
 
   /**
    * The number of sessions that Pound had but the replicated state lacked at the last full
@@ -119,13 +119,13 @@ public final class PoundSink implements SessionSink {
         tool.map(found -> new PoundctlSessionLister(feed, found, link.config().maxSessions()));
     this.scope = Scope.farm(link.config().farm());
     this.changed = new DirtySessionKeys(link.config().farm());
-    this.lost = new LostPoundSessionTracker(link, changed);
+    this.lost = new PoundSessionRewriteTracker(link, changed);
     this.poundSessions =
-        new PoundSessionView(
+        new PresumedPoundSessions(
             link.mirror(), link.sessionsSentSinceLastDump(), link.timestampConverter());
     this.promotionReadBack = new PromotionWriteVerifier(link, feed, this::applySessionDump);
     this.writer = new PoundSessionSender(feed, poundSessions, link.timestampConverter());
-    this.catchUp = new CatchUpDumpScheduler(link, writeLock);
+    this.catchUp = new PoundDumpAfterWriteScheduler(link, writeLock);
     link.whenGone(lost::queueForRewriteUnlessExpiredOnStandby);
   }
 
@@ -155,7 +155,7 @@ public final class PoundSink implements SessionSink {
 
   @Override
   public OptionalLong left() {
-    return writer.remainingSessions();
+    return writer.unsentSessionCount();
   }
 
   @Override
@@ -247,7 +247,7 @@ public final class PoundSink implements SessionSink {
       long clockErrorMs = link.timestampConverter().clockOffsetMs();
       boolean afterClockStep = link.timestampConverter().needsSessionRewriteAfterClockStep();
       boolean incremental = (order.routine() || order.promotion()) && !link.isUnwritten();
-      lost.onWriteStarting(order);
+      lost.resetLostSessionCountBeforeWrite(order);
       Set<HttpKey> taken = changed.drain();
       boolean done = false;
       try {
@@ -256,7 +256,7 @@ public final class PoundSink implements SessionSink {
         executePlan(plan, pound, description.config(), order, tally);
         done = true;
         if (afterClockStep) {
-          link.timestampConverter().resetClockStepBaseline(clockErrorMs);
+          link.timestampConverter().markClockStepsCompensatedByRewrite(clockErrorMs);
         }
       } finally {
         if (!done) {
@@ -338,12 +338,15 @@ public final class PoundSink implements SessionSink {
     if (order.promotion()) {
       tally.applied(wanted.size());
       Dump last = pound.lastDump();
-      if (!wanted.isEmpty() || !pound.isTelling() || last == null || !isSessionDumpRecent(last)) {
+      if (!wanted.isEmpty()
+          || !pound.isTelling()
+          || last == null
+          || !isSessionDumpYoungerThanMaxAge(last)) {
         promotionReadBack.requestDumpToVerifyWrittenSessions(pound, wanted);
       }
     } else if (order.mayProxyBeServingClients()) {
       tally.applied(wanted.size());
-    } else if (!wanted.isEmpty() && order.routine() && !link.isDumpDueToVerifyWrites()) {
+    } else if (!wanted.isEmpty() && order.routine() && !link.shouldVerifyWritesWithDump()) {
       tally.applied(wanted.size());
       if (order.fence().holds()) {
         pound.nothingMissed();
@@ -401,7 +404,7 @@ public final class PoundSink implements SessionSink {
     if (last != null
         && (sendingEvents || order.promotion())
         && last.proves()
-        && (anyAge || isSessionDumpRecent(last))) {
+        && (anyAge || isSessionDumpYoungerThanMaxAge(last))) {
       return last;
     }
     Duration pause = link.deafPause(pound);
@@ -420,7 +423,7 @@ public final class PoundSink implements SessionSink {
     return now;
   }
 
-  private static boolean isSessionDumpRecent(Dump dump) {
+  private static boolean isSessionDumpYoungerThanMaxAge(Dump dump) {
     return System.nanoTime() - dump.atNanos() < MAX_DUMP_AGE.toNanos();
   }
 
@@ -482,7 +485,7 @@ public final class PoundSink implements SessionSink {
     PoundWriteVerifier verifier =
         new PoundWriteVerifier(
             link.mirror(), after, listing, config, link.config().clock().clusterTimeMillis());
-    sessions.forEach(session -> verifier.verify(session, tally));
+    sessions.forEach(session -> verifier.verifyPoundHoldsSession(session, tally));
   }
 
   /** Checks whether poundctl can currently be run, and updates the warning. */

@@ -46,7 +46,7 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
    */
   static PoundWritePlan compute(
       Iterable<SessionRecord> records,
-      PoundSessionView poundSessions,
+      PresumedPoundSessions poundSessions,
       @Nullable PoundFarm farm,
       FarmFile.Description description,
       long nowMs,
@@ -83,7 +83,10 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
       } else if (reason != null) {
         tally.refused(
             reason,
-            () -> local == null ? describeUnmappableSession(session, key) : describeSession(local));
+            () ->
+                local == null
+                    ? describeSessionWithNoLocalServiceOrBackend(session, key)
+                    : describeSession(local));
       } else if (local != null
           && inPound != null
           && differsOnlyBySmallTimestampAdvance(inPound, local, farm, nowMs)
@@ -148,7 +151,8 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
    * @param key the session's key after translation to positions in this host's pound.cfg, or null
    *     if that file lacks the service
    */
-  private static String describeUnmappableSession(HttpSession session, @Nullable HttpKey key) {
+  private static String describeSessionWithNoLocalServiceOrBackend(
+      HttpSession session, @Nullable HttpKey key) {
     return PoundFarm.port(session.key())
         .map(
             port ->

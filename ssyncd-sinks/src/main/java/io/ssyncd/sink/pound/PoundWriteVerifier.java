@@ -35,7 +35,7 @@ record PoundWriteVerifier(
    * Checks that Pound holds a session that was just written, and counts the result in the write
    * report as applied, mismatched or expired.
    */
-  void verify(HttpSession wanted, ScopeReport.Tally tally) {
+  void verifyPoundHoldsSession(HttpSession wanted, ScopeReport.Tally tally) {
     HttpSession dumped = sessionsInPound.get(wanted.key(), dumpAfterWrite);
     boolean upToDate = dumped != null && PoundWritePlan.isUpToDate(dumped, wanted);
     Long listed = listing == null ? null : listing.listedBackendIndex(wanted.key());

@@ -39,9 +39,9 @@ final class PromotionWriteVerifier {
   private final PoundLink link;
   private final Feed feed;
   private final Consumer<Dump> dumpListener;
-  private volatile @Nullable TimestampedWarning missing;
+  private volatile @Nullable MissingSessionsWarning missing;
 
-  private record TimestampedWarning(Warning warning, long raisedAtNanos) {}
+  private record MissingSessionsWarning(Warning warning, long raisedAtNanos) {}
 
   /**
    * Creates the verifier.
@@ -86,7 +86,7 @@ final class PromotionWriteVerifier {
         written.stream()
             .filter(
                 session ->
-                    !PoundSessionView.isWriteConfirmedBySessionDump(
+                    !PresumedPoundSessions.isWriteConfirmedBySessionDump(
                         session, link.mirror(), dumpAfterWrite))
             .filter(session -> farm == null || farm.refusal(session, now) != Reason.EXPIRED)
             .count();
@@ -100,7 +100,7 @@ final class PromotionWriteVerifier {
               + " of them were missing or on another backend when it read them back.";
       log.warn(text);
       missing =
-          new TimestampedWarning(
+          new MissingSessionsWarning(
               WarningCatalogue.SINK_PARTIAL.createWarning(text), System.nanoTime());
     }
   }
@@ -110,7 +110,7 @@ final class PromotionWriteVerifier {
    * timed out.
    */
   Optional<Warning> warning() {
-    TimestampedWarning last = missing;
+    MissingSessionsWarning last = missing;
     return last == null || System.nanoTime() - last.raisedAtNanos() > WARNING_DURATION.toNanos()
         ? Optional.empty()
         : Optional.of(last.warning());

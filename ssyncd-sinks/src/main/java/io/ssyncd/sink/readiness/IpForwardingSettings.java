@@ -29,7 +29,7 @@ public final class IpForwardingSettings {
   public boolean isForwardingNeededButDisabled(NftTableRuleSummary rules, IpVersion family)
       throws IOException {
     return (family == IpVersion.IPV6 ? rules.hasIpv6DnatRule() : rules.hasIpv4DnatRule())
-        && !isEnabled(family)
+        && !isForwardingEnabledOnAnyInterface(family)
         && !areAllBackendsOnThisHost(rules.backends(), family);
   }
 
@@ -46,7 +46,7 @@ public final class IpForwardingSettings {
   }
 
   /** Returns whether packets of the given IP version are forwarded from at least one interface. */
-  public boolean isEnabled(IpVersion family) throws IOException {
+  public boolean isForwardingEnabledOnAnyInterface(IpVersion family) throws IOException {
     Path conf = net.resolve(family == IpVersion.IPV6 ? "ipv6/conf" : "ipv4/conf");
     if (isSysctlEnabled(conf.resolve("all/forwarding"))) {
       return true;

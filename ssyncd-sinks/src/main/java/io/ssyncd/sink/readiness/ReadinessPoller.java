@@ -16,8 +16,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs a failover readiness check periodically on its own thread, so that callers only read the
- * latest result and never block. The thread starts with the first call of {@link #latestResult}.
- * Thread-safe.
+ * latest result and never block. The thread starts with the first call of {@link
+ * #currentReadiness}. Thread-safe.
  *
  * <p>A new problem is reported once two consecutive checks have found one, because a firewall
  * reload is often not atomic. A recovery is reported at once.
@@ -30,8 +30,8 @@ public final class ReadinessPoller implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /**
-   * The longest normal gap between two calls of {@link #latestResult}. A longer gap means that the
-   * whole process was paused. The extra time does not count towards the {@link #TIMEOUT} of a
+   * The longest normal gap between two calls of {@link #currentReadiness}. A longer gap means that
+   * the whole process was paused. The extra time does not count towards the {@link #TIMEOUT} of a
    * running check, so that a pause does not make the member not ready.
    */
   private static final long MAX_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
@@ -104,7 +104,7 @@ public final class ReadinessPoller implements AutoCloseable {
   }
 
   /** Returns the latest result, or "catching up" before the first one. Never blocks. */
-  public synchronized Readiness latestResult(TableView replicatedState) {
+  public synchronized Readiness currentReadiness(TableView replicatedState) {
     long now = System.nanoTime();
     if (table == null) {
       Threads.startDaemon("ssyncd-readiness of " + subject, this::runChecksUntilClosed);
@@ -131,7 +131,8 @@ public final class ReadinessPoller implements AutoCloseable {
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
         long before = ProcessorTime.nanos();
         boolean first =
-            finishCheckAndReturnWhetherFirst(runCheck(beginCheckAndGetReplicatedState()));
+            finishCheckAndReturnWhetherFirst(
+                runCheckTreatingErrorsAsNotReady(beginCheckAndGetReplicatedState()));
         // To limit CPU use, pause longer after a check that used more CPU time. Ignore the CPU time
         // of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
@@ -145,20 +146,21 @@ public final class ReadinessPoller implements AutoCloseable {
     }
   }
 
-  private Readiness runCheck(TableView replicatedState) throws InterruptedException {
+  private Readiness runCheckTreatingErrorsAsNotReady(TableView replicatedState)
+      throws InterruptedException {
     try {
       return check.run(replicatedState);
     } catch (IOException | RuntimeException | LinkageError e) {
       // The exception's message could contain paths or client data, so only the log gets it.
       Readiness failed = Readiness.notReady("the check of " + subject + " failed; see the log");
-      if (!failed.equals(lastReportedReadiness())) {
+      if (!failed.equals(storedCheckResult())) {
         log.error("The readiness check of {} failed. This member is not ready.", subject, e);
       }
       return failed;
     }
   }
 
-  private synchronized @Nullable Readiness lastReportedReadiness() {
+  private synchronized @Nullable Readiness storedCheckResult() {
     return reported;
   }
 

@@ -39,9 +39,9 @@ final class LegacyModuleRecentWriter extends StockModuleRecentWriter {
   }
 
   @Override
-  void sendAddCommands(RecentEntryToWrite planned) throws IOException {
+  void sendAddAddressCommands(RecentEntryToWrite planned) throws IOException {
     if (!preservesTimestamps(planned)) {
-      super.sendAddCommands(planned);
+      super.sendAddAddressCommands(planned);
       return;
     }
     if (planned.existingRow() != null) {

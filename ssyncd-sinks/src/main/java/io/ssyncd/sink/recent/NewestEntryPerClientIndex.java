@@ -26,7 +26,7 @@ final class NewestEntryPerClientIndex {
 
   private final Map<FarmClientKey, RecentEntry> latest = new HashMap<>();
 
-  private record FarmClientKey(String farm, Bytes address) {}
+  private record FarmClientKey(String farm, Bytes clientAddress) {}
 
   /** Builds the index from all replicated xt_recent tables. */
   static NewestEntryPerClientIndex of(TableView replicatedState) {

@@ -76,11 +76,11 @@ public final class RecentEndpoint implements Endpoint {
 
   @Override
   public Optional<Readiness> readiness(TableView table) {
-    return Optional.of(readiness.latestResult(table));
+    return Optional.of(readiness.currentReadiness(table));
   }
 
   @Override
-  public Map<String, Boolean> optionalHostFeatures() {
+  public Map<String, Boolean> presenceOfOptionalHostFeatures() {
     return check.routingFeaturePresenceByDescription();
   }
 

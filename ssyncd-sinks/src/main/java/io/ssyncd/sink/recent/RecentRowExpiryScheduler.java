@@ -77,7 +77,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
    * Called at the start of each write to the xt_recent tables. Stores the replicated state, and
    * starts the periodic removal of expired rows if a lifetime is configured for any table.
    */
-  synchronized void onWriteStarted(TableView replicatedState) {
+  synchronized void startRemovingExpiredRowsIfConfigured(TableView replicatedState) {
     cluster = replicatedState;
     boolean wanted =
         tables.config().policies().stream().anyMatch(policy -> policy.persistence().isPresent());
@@ -85,7 +85,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
       ScheduledExecutorService made =
           Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("recent-removals"));
       thread = made;
-      scheduleSweep(PAUSE_MS);
+      scheduleRemovalOfExpiredRows(PAUSE_MS);
     }
   }
 
@@ -130,13 +130,14 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     return tables.policy(table.name()).persistence();
   }
 
-  private synchronized void scheduleSweep(long pauseMs) {
+  private synchronized void scheduleRemovalOfExpiredRows(long pauseMs) {
     if (thread != null && !closed) {
-      var unused = thread.schedule(this::sweepAndReschedule, pauseMs, TimeUnit.MILLISECONDS);
+      var unused =
+          thread.schedule(this::removeExpiredRowsAndReschedule, pauseMs, TimeUnit.MILLISECONDS);
     }
   }
 
-  private void sweepAndReschedule() {
+  private void removeExpiredRowsAndReschedule() {
     long began = System.nanoTime();
     try {
       removeExpiredRows();
@@ -147,7 +148,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
       log.error("Unexpected error while removing expired entries from the xt_recent tables.", e);
     }
     long tookMs = (System.nanoTime() - began) / 1_000_000;
-    scheduleSweep(Math.min(LONGEST_PAUSE_MS, Math.max(PAUSE_MS, PAUSE_TO_WORK_RATIO * tookMs)));
+    scheduleRemovalOfExpiredRows(
+        Math.min(LONGEST_PAUSE_MS, Math.max(PAUSE_MS, PAUSE_TO_WORK_RATIO * tookMs)));
   }
 
   /** Removes all rows whose entries have expired. */

@@ -35,7 +35,7 @@ public final class RecentSection {
     if (scratch.isPresent()) {
       tables = tables.withScratchTable(scratch.get());
     }
-    tables = tables.withPolicies(readPolicies(recent.section("policies")));
+    tables = tables.withPolicies(readXtRecentTablePolicies(recent.section("policies")));
     tables = tables.withConntrack(readConntrackSetting(recent));
     return new RecentEndpoints(tables);
   }
@@ -58,7 +58,7 @@ public final class RecentSection {
     }
   }
 
-  private static List<TablePolicy> readPolicies(KindSettings policySettings) {
+  private static List<TablePolicy> readXtRecentTablePolicies(KindSettings policySettings) {
     List<TablePolicy> policies = new ArrayList<>();
     for (String glob : policySettings.names()) {
       KindSettings policy = policySettings.section(glob);

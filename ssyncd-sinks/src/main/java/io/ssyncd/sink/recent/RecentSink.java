@@ -110,7 +110,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
       throws IOException, InterruptedException, FencedException {
     warnings.begin();
     warningChecker.setReplicatedState(order.table());
-    removals.onWriteStarted(order.table());
+    removals.startRemovingExpiredRowsIfConfigured(order.table());
     try {
       return writeTables(order);
     } finally {

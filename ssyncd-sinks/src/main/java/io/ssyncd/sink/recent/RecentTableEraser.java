@@ -63,7 +63,7 @@ final class RecentTableEraser {
     for (String name : existingTables) {
       if (scopes.isEmpty() || scopes.contains(Scope.table(name))) {
         OptionalInt rows =
-            runLocked(name, failures, (table, to) -> clearTable(table, to, onCleared));
+            runWithTableLocked(name, failures, (table, to) -> clearTable(table, to, onCleared));
         rows.ifPresent(count -> removedCounts.put(Scope.table(name), count));
       }
     }
@@ -105,7 +105,7 @@ final class RecentTableEraser {
     ScopeFailures failures = new ScopeFailures("table", "purged");
     for (Map.Entry<String, List<RecentAddress>> tableAddresses : byTable.entrySet()) {
       deletedCount +=
-          runLocked(
+          runWithTableLocked(
                   tableAddresses.getKey(),
                   failures,
                   (table, to) -> deleteAddressesFromTable(table, to, tableAddresses.getValue()))
@@ -137,7 +137,8 @@ final class RecentTableEraser {
    * Runs an operation under the table's lock. Returns the number of deleted rows, or empty if the
    * table is gone or the operation failed.
    */
-  private OptionalInt runLocked(String name, ScopeFailures failures, TableOperation operation)
+  private OptionalInt runWithTableLocked(
+      String name, ScopeFailures failures, TableOperation operation)
       throws IOException, InterruptedException {
     KernelTable table = tables.table(name);
     table.lock().lockInterruptibly();

@@ -59,7 +59,7 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
       SessionRecord entry, long sinceNanos, boolean fitsInLeaderTable) {}
 
   private final KernelTables tables;
-  private final RecentFarmRoutingCheck routing;
+  private final IpForwardingAndNatCheck routing;
   private final LongSupplier nanoClock;
   private final AtomicBoolean cleared = new AtomicBoolean();
   private final Map<Scope, EntryBeyondCapacity> overflows = new HashMap<>();
@@ -68,7 +68,7 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
 
   RecentTableReadinessCheck(
       KernelTables tables, IpForwardingSettings forwarding, LongSupplier nanoClock) {
-    this.routing = new RecentFarmRoutingCheck(forwarding);
+    this.routing = new IpForwardingAndNatCheck(forwarding);
     this.tables = tables;
     this.nanoClock = nanoClock;
   }

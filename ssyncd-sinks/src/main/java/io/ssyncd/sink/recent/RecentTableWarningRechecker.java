@@ -41,7 +41,8 @@ final class RecentTableWarningRechecker {
               || tableExists(table)
               || tables.isElsewhere(table);
       case TABLE_LIMIT -> countEntries(replicatedState, table) <= tables.module().room();
-      case XT_RECENT_MISSING -> hostNeedsNoXtRecentTable(replicatedState) || canListTables();
+      case XT_RECENT_MISSING ->
+          hostNeedsNoXtRecentTable(replicatedState) || canListXtRecentTables();
       default -> replicatedState.count(Kind.RECENT) == 0;
     };
   }
@@ -87,7 +88,7 @@ final class RecentTableWarningRechecker {
     }
   }
 
-  private boolean canListTables() {
+  private boolean canListXtRecentTables() {
     try {
       tables.names();
       return true;

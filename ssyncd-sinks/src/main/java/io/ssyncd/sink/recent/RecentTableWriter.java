@@ -70,7 +70,7 @@ final class RecentTableWriter {
       sendPlannedCommands(abortCheck);
       rereadTableAndVerifyWrites(plan.entriesToWrite(), tally);
     } catch (FencedException | InterruptedException | ClosedByInterruptException e) {
-      rememberRowsWrittenBeforeAbort(e);
+      markRowsAsWrittenBySsyncdAfterAbort(e);
       throw e;
     } catch (NoSuchFileException e) {
       String example = "the table " + table.name() + " disappeared during the write";
@@ -88,7 +88,7 @@ final class RecentTableWriter {
    * Caches the rows that were written before the write was aborted, so that they are later
    * recognized as written by ssyncd rather than by packets.
    */
-  private void rememberRowsWrittenBeforeAbort(Exception abortCause) {
+  private void markRowsAsWrittenBySsyncdAfterAbort(Exception abortCause) {
     boolean unused = Thread.interrupted();
     try {
       rereadTableAndVerifyWrites(
@@ -167,7 +167,7 @@ final class RecentTableWriter {
       } else {
         tally.applied(1);
         if (verified.writtenTimestampCount() > 0) {
-          cacheWrittenRow(planned, verified.row());
+          markRowAsWrittenBySsyncd(planned, verified.row());
         }
         truncatedCount += verified.writtenTimestampCount() < planned.entry().stamps() ? 1 : 0;
       }
@@ -180,7 +180,7 @@ final class RecentTableWriter {
     }
   }
 
-  private void cacheWrittenRow(RecentEntryToWrite planned, RecentRow row) {
+  private void markRowAsWrittenBySsyncd(RecentEntryToWrite planned, RecentRow row) {
     if (preservesTimestamps(planned)) {
       table.written(row, planned.entry());
     } else {
@@ -203,7 +203,7 @@ final class RecentTableWriter {
         : RecentTableWriteVerifier.verifyRowGainedNewerTimestamp(
             planned.existingRow(),
             row,
-            StockModuleRecentWriter.countAddCommandsToSend(planned, context.policy().hits()),
+            StockModuleRecentWriter.countAddAddressCommandsToSend(planned, context.policy().hits()),
             tables.clock().width());
   }
 

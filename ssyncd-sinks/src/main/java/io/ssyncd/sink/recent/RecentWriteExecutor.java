@@ -133,8 +133,7 @@ final class RecentWriteExecutor {
     if (!authoritative && !order.dryRun()) {
       table.retain(rows.keySet());
     }
-    RecentTableWriteReportNotes notes =
-        new RecentTableWriteReportNotes(module, table.name(), tally);
+    XtRecentLimitationNotes notes = new XtRecentLimitationNotes(module, table.name(), tally);
     JiffiesMoment moment = null;
     try {
       moment = entries.isEmpty() && rows.isEmpty() ? null : tables.clock().moment();
@@ -164,7 +163,7 @@ final class RecentWriteExecutor {
     notes
         .noteExceededLimitsAndGetTableSizeWarning(entries)
         .ifPresent(text -> warnings.warn(WarningCatalogue.TABLE_LIMIT.code(), table.name(), text));
-    notes.addNotesOnIncompleteRestore(plan, context);
+    notes.addNotesOnWhatIsNotRestored(plan, context);
     addPlannedCountsToReport(plan, table.name(), context.capacity(), tally);
     if (order.dryRun()) {
       tally.applied(plan.entriesToWrite().size());
@@ -176,7 +175,7 @@ final class RecentWriteExecutor {
       notes.addNoteOnScheduledRowRemovals(
           removals.countRowsAwaitingRemoval(table), context.policy());
     }
-    return order.routine() ? tally.report() : logReport(tally.report(), command);
+    return order.routine() ? tally.report() : logAndReturnReport(tally.report(), command);
   }
 
   /**
@@ -209,7 +208,7 @@ final class RecentWriteExecutor {
       RecentWritePlan plan, String table, int capacity, ScopeReport.Tally tally) {
     tally
         .unchanged(plan.upToDateEntryCount())
-        .removed(plan.evictedUnreplicatedRowCount() + plan.obsoleteRowsToRemove().size())
+        .removed(plan.localOnlyRowsToEvictCount() + plan.obsoleteRowsToRemove().size())
         .extra(plan.localOnlyRowsToKeep().size())
         .refused(
             Reason.EXPIRED,
@@ -224,7 +223,7 @@ final class RecentWriteExecutor {
                 + " entries (ip_list_tot); ssyncd keeps the newest entries");
   }
 
-  private static ScopeReport logReport(ScopeReport report, RecentWriteFormat writeFormat) {
+  private static ScopeReport logAndReturnReport(ScopeReport report, RecentWriteFormat writeFormat) {
     log.info(
         "Write to {} finished: {} written ({} command format), {} unchanged, {} removed, {}"
             + " refused, {} mismatched on read-back, {} only in the kernel.",
@@ -240,7 +239,8 @@ final class RecentWriteExecutor {
       log.info(
           "Some entries could not be written to {}. Example: {}",
           report.scope(),
-          Redaction.markPrivate(report.examples().stream().findFirst().orElse("")));
+          Redaction.markAsPossiblyIdentifyingClient(
+              report.examples().stream().findFirst().orElse("")));
     }
     return report;
   }

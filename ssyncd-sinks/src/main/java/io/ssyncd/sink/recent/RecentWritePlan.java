@@ -82,7 +82,7 @@ final class RecentWritePlan {
   }
 
   /** Returns how many of the obsolete rows are removed because their entries have expired. */
-  long expiredRowsToRemoveCount() {
+  long rowsRemovedBecauseExpiredCount() {
     return expiredRowCount;
   }
 
@@ -90,7 +90,7 @@ final class RecentWritePlan {
    * Returns how many of the obsolete rows are removed because their entries are no longer in the
    * replicated state.
    */
-  long rowsDeletedInClusterCount() {
+  long rowsRemovedBecauseDeletedInClusterCount() {
     return deletedRowCount;
   }
 
@@ -128,7 +128,7 @@ final class RecentWritePlan {
   /**
    * Returns the number of rows that are not in the replicated state and are evicted to make space.
    */
-  long evictedUnreplicatedRowCount() {
+  long localOnlyRowsToEvictCount() {
     return removed;
   }
 
@@ -217,7 +217,7 @@ final class RecentWritePlan {
       List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, PlanContext context) {
     RecentWritePlan plan = new RecentWritePlan();
     Map<RecentAddress, RecentRow> unknown = new HashMap<>(rows);
-    List<TableSlotCandidate> candidates = new ArrayList<>();
+    List<EntryOrRowCompetingForSpace> candidates = new ArrayList<>();
     for (RecentEntry entry : entries) {
       RecentAddress address = RecentAddress.of(entry.key().address());
       RecentRow row = unknown.remove(address);
@@ -234,10 +234,10 @@ final class RecentWritePlan {
         continue;
       }
       candidates.add(
-          new TableSlotCandidate(
+          new EntryOrRowCompetingForSpace(
               lastSeenMs(row, context), row.address(), row, null, RowStatus.EXTRA));
     }
-    plan.applyCapacityLimit(candidates, context);
+    plan.keepNewestEntriesThatFitInTable(candidates, context);
     return plan;
   }
 
@@ -259,7 +259,7 @@ final class RecentWritePlan {
    * A replicated entry or an existing kernel row that needs a place in the xt_recent table. If the
    * table is too small for all candidates, the most recently seen ones are kept.
    */
-  private record TableSlotCandidate(
+  private record EntryOrRowCompetingForSpace(
       long lastSeenMs,
       RecentAddress address,
       @Nullable RecentRow row,
@@ -271,7 +271,7 @@ final class RecentWritePlan {
       RecentAddress address,
       @Nullable RecentRow row,
       PlanContext context,
-      List<TableSlotCandidate> candidates) {
+      List<EntryOrRowCompetingForSpace> candidates) {
     RowStatus status = compareEntryWithKernelRow(entry, row, context);
     if (status == RowStatus.SKIPPED
         && row != null
@@ -284,7 +284,7 @@ final class RecentWritePlan {
     }
     long seen =
         row == null ? entry.lastSeenMs() : Math.max(entry.lastSeenMs(), lastSeenMs(row, context));
-    candidates.add(new TableSlotCandidate(seen, address, row, entry, status));
+    candidates.add(new EntryOrRowCompetingForSpace(seen, address, row, entry, status));
   }
 
   private RowStatus compareEntryWithKernelRow(
@@ -352,11 +352,12 @@ final class RecentWritePlan {
    * Fits the replicated entries and existing kernel rows into the xt_recent table's capacity, by
    * dropping the least recently seen ones. Then sorts the entries to write, oldest first.
    */
-  private void applyCapacityLimit(List<TableSlotCandidate> candidates, PlanContext context) {
-    candidates.sort(Comparator.comparingLong(TableSlotCandidate::lastSeenMs));
+  private void keepNewestEntriesThatFitInTable(
+      List<EntryOrRowCompetingForSpace> candidates, PlanContext context) {
+    candidates.sort(Comparator.comparingLong(EntryOrRowCompetingForSpace::lastSeenMs));
     int excess = Math.max(0, candidates.size() - context.capacity());
     for (int i = 0; i < candidates.size(); i++) {
-      TableSlotCandidate candidate = candidates.get(i);
+      EntryOrRowCompetingForSpace candidate = candidates.get(i);
       if (i < excess) {
         skipOrEvictBecauseTableIsFull(candidate);
       } else {
@@ -366,7 +367,7 @@ final class RecentWritePlan {
     writes.sort(Comparator.comparingLong(planned -> planned.entry().lastSeenMs()));
   }
 
-  private void skipOrEvictBecauseTableIsFull(TableSlotCandidate candidate) {
+  private void skipOrEvictBecauseTableIsFull(EntryOrRowCompetingForSpace candidate) {
     if (candidate.status() == RowStatus.EXTRA) {
       removed++;
     } else if (candidate.status() != RowStatus.SKIPPED) {
@@ -377,7 +378,7 @@ final class RecentWritePlan {
     }
   }
 
-  private void planToKeepOrWriteRow(TableSlotCandidate candidate, PlanContext context) {
+  private void planToKeepOrWriteRow(EntryOrRowCompetingForSpace candidate, PlanContext context) {
     RecentEntry entry = candidate.entry();
     switch (candidate.status()) {
       case EXTRA -> extras.add(candidate.address());

@@ -42,7 +42,7 @@ class StockModuleRecentWriter implements RecentEntryWriter {
   public void flush(BiConsumer<RecentEntryToWrite, String> failed) throws IOException {
     for (RecentEntryToWrite planned : chunk) {
       try {
-        sendAddCommands(planned);
+        sendAddAddressCommands(planned);
       } catch (ClosedChannelException e) {
         throw e;
       } catch (IOException e) {
@@ -56,8 +56,8 @@ class StockModuleRecentWriter implements RecentEntryWriter {
     return false;
   }
 
-  void sendAddCommands(RecentEntryToWrite planned) throws IOException {
-    for (int i = countAddCommandsToSend(planned, hits); i > 0; i--) {
+  void sendAddAddressCommands(RecentEntryToWrite planned) throws IOException {
+    for (int i = countAddAddressCommandsToSend(planned, hits); i > 0; i--) {
       sendCommand('+', planned.address());
     }
   }
@@ -72,7 +72,7 @@ class StockModuleRecentWriter implements RecentEntryWriter {
    * (packet). With the policy {@code PRESENCE}, the result is 1. With any other policy, the result
    * is the number of hits that the kernel row lacks, but at least 1.
    */
-  static int countAddCommandsToSend(RecentEntryToWrite planned, TablePolicy.Hits hitPolicy) {
+  static int countAddAddressCommandsToSend(RecentEntryToWrite planned, TablePolicy.Hits hitPolicy) {
     if (hitPolicy == TablePolicy.Hits.PRESENCE) {
       return 1;
     }

@@ -103,8 +103,8 @@ class RecentToNftConverterTest extends NftSinkFixture {
   @Test
   void writesXtRecentEntriesToNftMapsWhenTableIsMigratedToNftables() throws Exception {
     replicateRecentEntry(A, "10.0.0.1", 20_000);
-    assertThat(sink.isXtRecentTableWrittenToNftMap(Scope.table(A))).isTrue();
-    assertThat(sink.isXtRecentTableWrittenToNftMap(Scope.table("bans"))).isFalse();
+    assertThat(sink.convertsXtRecentTableToNftMap(Scope.table(A))).isTrue();
+    assertThat(sink.convertsXtRecentTableToNftMap(Scope.table("bans"))).isFalse();
     assertThat(
             sink.write(
                 new WriteOrder(

@@ -48,10 +48,10 @@ class UnnamedRefusalTest extends NftSinkFixture {
     Element expired = element(600, 1_000);
     NftElementWriter writer = writer(Map.of(expired.key(), expired));
 
-    writer.put(wanted, false);
+    writer.writeElementsToKernel(wanted, false);
 
     assertThat(writer.writtenElements()).hasSize(wanted.size() - 1);
-    assertThat(writer.upToDateCount()).isEqualTo(1);
+    assertThat(writer.skippedBecauseUpToDateCount()).isEqualTo(1);
     assertThat(kernel.liveElements(CLIENTS)).hasSize(wanted.size()).containsValue(fromPacket);
   }
 
@@ -61,7 +61,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
     kernel.add(clients);
     NftElementWriter writer = writer(Map.of());
 
-    writer.put(wanted, false);
+    writer.writeElementsToKernel(wanted, false);
 
     assertThat(kernel.liveElements(CLIENTS).values())
         .containsExactlyElementsOf(wanted.subList(0, 137));
@@ -75,7 +75,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
     kernel.invalid = wanted.get(321)::equals;
     NftElementWriter writer = writer(Map.of());
 
-    writer.put(wanted, false);
+    writer.writeElementsToKernel(wanted, false);
 
     assertThat(writer.failureReasonsByElement()).containsOnlyKeys(wanted.get(321));
     assertThat(kernel.liveElements(CLIENTS)).hasSize(wanted.size() - 1);
@@ -85,7 +85,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
   void writeFailsFastIfKernelRejectsEveryElement() {
     kernel.invalid = element -> true;
 
-    assertThatThrownBy(() -> writer(Map.of()).put(wanted, false))
+    assertThatThrownBy(() -> writer(Map.of()).writeElementsToKernel(wanted, false))
         .isInstanceOf(IOException.class)
         .hasMessageContainingAll("refuses", CLIENTS);
     assertThat(kernel.writes).hasSizeLessThan(30);
@@ -104,7 +104,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
   void writeToMissingMapThrowsNoSuchFileException() {
     kernel.remove(CLIENTS);
 
-    assertThatThrownBy(() -> writer(Map.of()).put(wanted, false))
+    assertThatThrownBy(() -> writer(Map.of()).writeElementsToKernel(wanted, false))
         .isInstanceOf(NoSuchFileException.class);
   }
 }

@@ -42,7 +42,7 @@ class LegacyBackupConnectionTest {
     link.receiveLoop();
     sender.join();
     assertThat(socket.timeouts).startsWith(10_000).endsWith(0).hasSizeGreaterThan(1);
-    assertThat(link.disconnectReason(Long.MAX_VALUE)).isNull();
+    assertThat(link.findReasonToDisconnect(Long.MAX_VALUE)).isNull();
   }
 
   /**

@@ -107,10 +107,11 @@ abstract class PoundContract {
   private PoundEndpoint open(Optional<Path> cacheDirectory) {
     PoundLinkConfig config =
         PoundLinkConfig.of("f1")
-            .withSocketDirectory(pound.socket().getParent())
+            .withSocketDirectory(pound.sessionSocket().getParent())
             .withDeleteHold(Duration.ofSeconds(1));
     PoundEndpoint endpoint =
-        new PoundEndpoint(config, Optional.of(pound.config()), poundctlFor(pound), cacheDirectory);
+        new PoundEndpoint(
+            config, Optional.of(pound.configFile()), poundctlFor(pound), cacheDirectory);
     opened.push(endpoint);
     return endpoint;
   }
@@ -217,7 +218,8 @@ abstract class PoundContract {
     PoundEndpoint before = open(cacheDirectory);
     awaitWithTimeout().until(() -> before.link().status().live());
     before.close();
-    Files.writeString(pound.config(), Files.readString(pound.config()).replace("\"a\"", "\"new\""));
+    Files.writeString(
+        pound.configFile(), Files.readString(pound.configFile()).replace("\"a\"", "\"new\""));
 
     PoundEndpoint after = open(cacheDirectory);
     awaitWithTimeout().until(() -> after.link().status().live());
@@ -329,7 +331,8 @@ abstract class PoundContract {
     endpoint.close();
     ByteBuffer request = ByteBuffer.allocate(FrameEncoder.MAX_FRAME);
     FrameEncoder.syncRequest("f1", request);
-    try (SocketChannel abrupt = SocketChannel.open(UnixDomainSocketAddress.of(pound.socket()))) {
+    try (SocketChannel abrupt =
+        SocketChannel.open(UnixDomainSocketAddress.of(pound.sessionSocket()))) {
       abrupt.write(request.flip());
       assertThat(abrupt.read(ByteBuffer.allocate(10))).isPositive();
     }
@@ -382,8 +385,9 @@ abstract class PoundContract {
     assumeFalse(mountOptions().contains("noatime"), "needs access times");
     PoundEndpoint endpoint = startIngestingEndpoint();
     awaitImpact(endpoint, Readiness.Impact.NONE);
-    awaitWithTimeout().until(() -> isOlderThanATick(Files.getLastModifiedTime(pound.socket())));
-    SocketChannel.open(UnixDomainSocketAddress.of(pound.socket())).close();
+    awaitWithTimeout()
+        .until(() -> isOlderThanATick(Files.getLastModifiedTime(pound.sessionSocket())));
+    SocketChannel.open(UnixDomainSocketAddress.of(pound.sessionSocket())).close();
     awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
     awaitWithTimeout().until(() -> endpoint.link().status().live());
     pound.sendClientRequest(0, 0, key("heard"));

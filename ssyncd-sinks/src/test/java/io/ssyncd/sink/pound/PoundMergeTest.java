@@ -74,10 +74,10 @@ class PoundMergeTest {
     PoundProcess pound = pounds.get(name);
     PoundLinkConfig config =
         PoundLinkConfig.of("f1")
-            .withSocketDirectory(pound.socket().getParent())
+            .withSocketDirectory(pound.sessionSocket().getParent())
             .withDeleteHold(Duration.ofMillis(100))
             .withAdopt(adopt);
-    PoundEndpoint endpoint = new PoundEndpoint(config, Optional.of(pound.config()));
+    PoundEndpoint endpoint = new PoundEndpoint(config, Optional.of(pound.configFile()));
     endpoints.put(name, endpoint);
     return endpoint;
   }
@@ -238,6 +238,6 @@ class PoundMergeTest {
 
     until("later sessions have arrived", () -> replicatedBackends("b").containsKey("leader"));
     assertThat(replicatedBackends("a")).containsOnlyKeys("leader");
-    assertThat(endpoints.get("b").source().canReportChangesOnFollower()).isFalse();
+    assertThat(endpoints.get("b").source().canReportLocalChangesAsFollower()).isFalse();
   }
 }

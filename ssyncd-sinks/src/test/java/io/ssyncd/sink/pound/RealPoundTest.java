@@ -36,7 +36,7 @@ class RealPoundTest extends PoundContract {
             program ->
                 new PoundctlTool(
                     Path.of(program),
-                    of.socket().resolveSibling("pound.ctl"),
+                    of.sessionSocket().resolveSibling("pound.ctl"),
                     PoundctlTool.DEFAULT_TIMEOUT));
   }
 }

@@ -40,7 +40,7 @@ class ReadinessPollerTest {
   }
 
   private Readiness start() throws InterruptedException {
-    Readiness first = poller.latestResult(table);
+    Readiness first = poller.currentReadiness(table);
     begun.acquire();
     return first;
   }
@@ -52,7 +52,7 @@ class ReadinessPollerTest {
   private Readiness completeCheckWith(ReadinessPoller.Check result) throws InterruptedException {
     results.add(result);
     begun.acquire();
-    return poller.latestResult(table);
+    return poller.currentReadiness(table);
   }
 
   @Test
@@ -87,6 +87,6 @@ class ReadinessPollerTest {
     start();
     await()
         .untilAsserted(
-            () -> assertThat(poller.latestResult(table).reason()).contains("does not finish"));
+            () -> assertThat(poller.currentReadiness(table).reason()).contains("does not finish"));
   }
 }

@@ -93,7 +93,8 @@ final class CommandLineNftMaps implements NftMaps {
     List<Element> found = new ArrayList<>();
     List<Bytes> wanted = List.copyOf(keys);
     for (int at = 0; at < wanted.size(); at += LOOKUP_BATCH_SIZE) {
-      lookUpBatch(map, wanted.subList(at, Math.min(wanted.size(), at + LOOKUP_BATCH_SIZE)), found);
+      lookUpElementsForBatchOfKeys(
+          map, wanted.subList(at, Math.min(wanted.size(), at + LOOKUP_BATCH_SIZE)), found);
     }
     return found;
   }
@@ -102,7 +103,8 @@ final class CommandLineNftMaps implements NftMaps {
    * Looks up the keys. {@code nft get element} prints nothing if any key is missing, so a dry-run
    * deletion first finds the missing keys.
    */
-  private void lookUpBatch(MapShape map, List<Bytes> keys, List<Element> found) throws IOException {
+  private void lookUpElementsForBatchOfKeys(MapShape map, List<Bytes> keys, List<Element> found)
+      throws IOException {
     NftElementSyntax text = new NftElementSyntax(map);
     for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       NftScriptBuilder script = new NftScriptBuilder();

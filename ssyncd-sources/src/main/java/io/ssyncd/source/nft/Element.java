@@ -18,7 +18,7 @@ public record Element(Bytes key, Bytes data, long timeoutMs, long endMs) {
    *
    * @return 0 to use the map's default, or a negative value if the element has expired
    */
-  long remainingMs(MapShape map, long nowMs) {
+  long remainingLifetimeMs(MapShape map, long nowMs) {
     if (endMs == 0) {
       return 0;
     }

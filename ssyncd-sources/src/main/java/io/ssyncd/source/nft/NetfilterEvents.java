@@ -126,7 +126,7 @@ public final class NetfilterEvents implements Closeable {
       if (messages.type() == FLOW) {
         listener.newFlow(Flow.fromConntrackEvent(messages.attributes()));
       } else if (messages.type() == RULES_CHANGED
-          && !NetlinkSocket.isOwnPortId(messages.portId())) {
+          && !NetlinkSocket.isPortIdOfSocketInThisProcess(messages.portId())) {
         listener.rulesChanged();
       }
     }

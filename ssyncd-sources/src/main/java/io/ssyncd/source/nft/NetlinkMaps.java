@@ -69,7 +69,7 @@ final class NetlinkMaps implements NftMaps {
 
   @Override
   public List<MapShape> all() throws IOException {
-    return readDeclarationsFromStableRuleset(
+    return readDeclarationsRetryingIfRulesetChanges(
         "nftables",
         found -> {
           out.clear().beginMessage(GET_SET, NetlinkRequestBuilder.DUMP, 0, 0).endMessage();
@@ -84,7 +84,7 @@ final class NetlinkMaps implements NftMaps {
       return Optional.empty();
     }
     MapName map = parsed.get();
-    return readDeclarationsFromStableRuleset(
+    return readDeclarationsRetryingIfRulesetChanges(
             name,
             found -> {
               out.clear().beginMessage(GET_SET, 0, map.family(), 0);
@@ -141,7 +141,7 @@ final class NetlinkMaps implements NftMaps {
    * re-created meanwhile. A map's identity combines the kernel's IDs (handles) of the map and of
    * its table, so both IDs must come from the same version of the ruleset.
    */
-  private List<MapShape> readDeclarationsFromStableRuleset(
+  private List<MapShape> readDeclarationsRetryingIfRulesetChanges(
       String errorContext, DeclarationQuery query) throws IOException {
     Map<MapName, Long> before = readTableHandles();
     for (int i = 0; i < MAX_ATTEMPTS; i++) {
@@ -181,7 +181,7 @@ final class NetlinkMaps implements NftMaps {
       out.clear();
       for (Bytes key : wanted.subList(at, Math.min(wanted.size(), at + LOOKUP_BATCH_SIZE))) {
         int list = beginElementMessage(GET_ELEMENTS, 0, name).beginNested(NftElementCodec.LIST);
-        NftElementCodec.write(out, key);
+        NftElementCodec.appendKeyOnlyElement(out, key);
         out.endNested(list).endMessage();
       }
       long nowMs = System.currentTimeMillis();
@@ -200,7 +200,8 @@ final class NetlinkMaps implements NftMaps {
       throws IOException {
     MapName name = MapName.of(map);
     out.clear().beginMessage(BATCH_BEGIN, 0, 0, SUBSYSTEM).endMessage();
-    appendElementMessages(DELETE_ELEMENTS, 0, name, delete, key -> NftElementCodec.write(out, key));
+    appendElementMessages(
+        DELETE_ELEMENTS, 0, name, delete, key -> NftElementCodec.appendKeyOnlyElement(out, key));
     int create = NetlinkRequestBuilder.CREATE | NetlinkRequestBuilder.EXCLUSIVE;
     appendElementMessages(
         NEW_ELEMENTS,
@@ -258,9 +259,9 @@ final class NetlinkMaps implements NftMaps {
   }
 
   private void appendElementToRequestIfUnexpired(MapShape map, Element element) {
-    long leftMs = element.remainingMs(map, System.currentTimeMillis());
+    long leftMs = element.remainingLifetimeMs(map, System.currentTimeMillis());
     if (leftMs >= 0) {
-      NftElementCodec.write(out, element, leftMs);
+      NftElementCodec.appendCompleteElement(out, element, leftMs);
     }
   }
 

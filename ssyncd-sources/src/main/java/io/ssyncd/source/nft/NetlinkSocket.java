@@ -133,7 +133,7 @@ final class NetlinkSocket implements Closeable {
    */
   static void loadNativeLibrary() {}
 
-  static boolean isOwnPortId(int port) {
+  static boolean isPortIdOfSocketInThisProcess(int port) {
     return OWN_PORT_IDS.contains(port);
   }
 

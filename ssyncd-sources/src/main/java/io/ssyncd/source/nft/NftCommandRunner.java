@@ -76,7 +76,8 @@ final class NftCommandRunner {
     List<String> line = new ArrayList<>(commandPrefix);
     line.add(program.toString());
     line.addAll(arguments);
-    try (ChildProcess child = new ProcessLauncher(line).useCLocale().trackDescendants().start()) {
+    try (ChildProcess child =
+        new ProcessLauncher(line).useCLocale().trackDescendantsForLaterKill().start()) {
       child.killAfter(TIMEOUT);
       List<String> errorLines = writeInputAndReadOutput(child.process(), input, output);
       int exit = child.process().waitFor();
@@ -84,7 +85,7 @@ final class NftCommandRunner {
         throw new IOException(
             program + " did not exit within " + TIMEOUT.toSeconds() + " s and was killed");
       }
-      child.disableAutomaticKill();
+      child.disableKillOnTimeoutOrClose();
       return exit == 0 || !errorLines.isEmpty()
           ? errorLines
           : List.of("nft exited with code " + exit);

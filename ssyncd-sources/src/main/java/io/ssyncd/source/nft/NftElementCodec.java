@@ -83,7 +83,7 @@ final class NftElementCodec {
   }
 
   /** Appends an element that consists only of its key, for a lookup or a deletion. */
-  static void write(NetlinkRequestBuilder out, Bytes key) {
+  static void appendKeyOnlyElement(NetlinkRequestBuilder out, Bytes key) {
     int item = out.beginNested(ITEM);
     writeNestedValueAttribute(out, KEY, key);
     out.endNested(item);
@@ -94,7 +94,7 @@ final class NftElementCodec {
    *
    * @param remainingMs the remaining lifetime, or 0 to use the map's default
    */
-  static void write(NetlinkRequestBuilder out, Element element, long remainingMs) {
+  static void appendCompleteElement(NetlinkRequestBuilder out, Element element, long remainingMs) {
     int item = out.beginNested(ITEM);
     writeNestedValueAttribute(out, KEY, element.key());
     if (element.data().length() > 0) {

@@ -40,7 +40,7 @@ final class NftElementSyntax {
    * element has expired.
    */
   Optional<String> formatIfUnexpired(Element element) {
-    long leftMs = element.remainingMs(map, System.currentTimeMillis());
+    long leftMs = element.remainingLifetimeMs(map, System.currentTimeMillis());
     if (leftMs < 0) {
       return Optional.empty();
     }
@@ -135,6 +135,6 @@ final class NftElementSyntax {
                     "nft printed an element that is not of type "
                         + types
                         + ": "
-                        + Redaction.markPrivate(fields.toString())));
+                        + Redaction.markAsPossiblyIdentifyingClient(fields.toString())));
   }
 }

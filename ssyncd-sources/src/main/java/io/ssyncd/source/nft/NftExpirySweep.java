@@ -51,13 +51,13 @@ final class NftExpirySweep {
     long nowMs = clock.millis() + clock.behindMillis();
     for (Scope scope : reporter.table().counts().keySet()) {
       if (scope.kind() == Kind.NFT) {
-        sweepMap(scope, nowMs);
+        deleteExpiredRecordsOfMap(scope, nowMs);
       }
     }
     dueAt = now + Math.max(PAUSE_NANOS, PAUSE_TO_CPU_RATIO * (ProcessorTime.nanos() - begin));
   }
 
-  private void sweepMap(Scope scope, long nowMs) {
+  private void deleteExpiredRecordsOfMap(Scope scope, long nowMs) {
     NftMapTracker map = registry.get(scope.name());
     if (map != null && !map.hasCompletedScan()) {
       // Do not delete this map's expired records before the map has been scanned once, because

@@ -68,7 +68,7 @@ final class NftMapRegistry {
   }
 
   /** Returns the sorted names of the maps that the last discovery found. */
-  Set<String> names() {
+  Set<String> trackedMapNames() {
     return trackers.keySet();
   }
 
@@ -89,7 +89,7 @@ final class NftMapRegistry {
   boolean wasElementSeenInLastScan(MapShape map, Bytes key) {
     NftMapTracker tracker = trackers.get(map.name());
     return tracker != null
-        && tracker.shape().identity().equals(map.identity())
+        && tracker.mapShape().identity().equals(map.identity())
         && tracker.wasElementSeenInLastScan(key);
   }
 
@@ -147,7 +147,7 @@ final class NftMapRegistry {
 
   private void startTrackingIfNewOrRecreated(MapShape map) {
     NftMapTracker before = trackers.get(map.name());
-    if (before != null && before.shape().identity().equals(map.identity())) {
+    if (before != null && before.mapShape().identity().equals(map.identity())) {
       return;
     }
     trackers.put(map.name(), new NftMapTracker(map, reporter, clock, config.refreshPercent()));

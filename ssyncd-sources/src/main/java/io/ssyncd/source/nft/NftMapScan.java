@@ -44,7 +44,7 @@ final class NftMapScan {
    *     replicated as deletions
    */
   boolean scanAllAndCheckMapStillExists(NftMaps kernelMaps) throws IOException {
-    MapShape shape = map.shape();
+    MapShape shape = map.mapShape();
     map.beginScan();
     kernelMaps.list(shape, this::onElement);
     boolean same = lookUpUnseenAndCheckMapStillExists(kernelMaps, Long.MAX_VALUE);
@@ -63,13 +63,12 @@ final class NftMapScan {
   boolean lookUpExpiringAndCheckMapStillExists(NftMaps kernelMaps) throws IOException {
     map.beginLookupOfExpiringElements();
     return lookUpUnseenAndCheckMapStillExists(
-        kernelMaps,
-        map.nowIgnoringBackwardClockStepsMs() + map.estimatedElementLifetimeMs() * 3 / 4);
+        kernelMaps, map.nonDecreasingWallClockMs() + map.estimatedElementLifetimeMs() * 3 / 4);
   }
 
   private boolean lookUpUnseenAndCheckMapStillExists(NftMaps kernelMaps, long expiringByMs)
       throws IOException {
-    MapShape shape = map.shape();
+    MapShape shape = map.mapShape();
     List<Bytes> missing = map.keysNotSeenInThisScan(LOOKUP_BATCH_SIZE, expiringByMs);
     while (!missing.isEmpty()) {
       kernelMaps.get(shape, missing).forEach(this::onElement);

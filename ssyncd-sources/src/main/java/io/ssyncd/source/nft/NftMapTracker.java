@@ -76,7 +76,7 @@ final class NftMapTracker {
 
   /**
    * When the first complete scan of the map ended, on the clock of {@link
-   * #nowIgnoringBackwardClockStepsMs}. Undefined until that scan has ended.
+   * #nonDecreasingWallClockMs}. Undefined until that scan has ended.
    */
   private long firstScanEndMs;
 
@@ -112,7 +112,7 @@ final class NftMapTracker {
     this.lifetimeMs = shape.timeoutMs();
   }
 
-  MapShape shape() {
+  MapShape mapShape() {
     return shape;
   }
 
@@ -137,7 +137,7 @@ final class NftMapTracker {
    */
   synchronized void endScan() {
     if (beforeFirstScan) {
-      firstScanEndMs = nowIgnoringBackwardClockStepsMs();
+      firstScanEndMs = nonDecreasingWallClockMs();
       staleCheckScansLeft = STALE_CHECK_SCANS;
     } else if (staleCheckScansLeft > 0) {
       staleCheckScansLeft--;
@@ -211,7 +211,7 @@ final class NftMapTracker {
     if (shouldReport) {
       known.clearFlag(index, OUTDATED);
       known.setLastReplicatedExpiryMs(index, known.expiryMs(index));
-      NftEntry entry = toEntry(element, known.expiryMs(index));
+      NftEntry entry = toNftEntryWithExpiry(element, known.expiryMs(index));
       lifetimeMs = shape.timeoutMs() > 0 ? lifetimeMs : entry.lifeMs();
       return reporter.put(entry.toRecord());
     }
@@ -237,12 +237,13 @@ final class NftMapTracker {
       known.setExpiryMs(index, expiryMs);
     }
     if (known.hasFlag(index, OUTDATED)) {
-      return toEntry(element, expiryMs).usedMs() > known.lastReplicatedExpiryMs(index);
+      return toNftEntryWithExpiry(element, expiryMs).usedMs() > known.lastReplicatedExpiryMs(index);
     }
     long unreportedMs = Math.abs(known.expiryMs(index) - known.lastReplicatedExpiryMs(index));
     return unreportedMs > EXPIRY_TOLERANCE_MS
         && (!moved && !earlier
-            || unreportedMs > minExpiryExtensionToReplicateMs(toEntry(element, expiryMs)));
+            || unreportedMs
+                > minExpiryExtensionToReplicateMs(toNftEntryWithExpiry(element, expiryMs)));
   }
 
   /**
@@ -254,7 +255,7 @@ final class NftMapTracker {
     known.setValue(index, element.data());
     known.setExpiryMs(index, expiryMs);
     known.clearFlag(index, EXPIRY_DECREASED);
-    NftEntry local = toEntry(element, expiryMs);
+    NftEntry local = toNftEntryWithExpiry(element, expiryMs);
     OpaqueRecord record = local.toRecord();
     SessionRecord replicated = reporter.table().get(record.key());
     if (replicated == null) {
@@ -288,7 +289,7 @@ final class NftMapTracker {
    * element that an operator adds with an old expiry time.
    */
   private boolean wasAlreadyOutdatedAtFirstScan(Element element, long expiryMs) {
-    NftEntry local = toEntry(element, expiryMs);
+    NftEntry local = toNftEntryWithExpiry(element, expiryMs);
     if (local.usedMs() + EXPIRY_TOLERANCE_MS >= firstScanEndMs) {
       return false;
     }
@@ -318,7 +319,7 @@ final class NftMapTracker {
 
   private boolean markOutdatedAndReturnFalse(int index) {
     known.setFlag(index, OUTDATED);
-    known.setLastReplicatedExpiryMs(index, nowIgnoringBackwardClockStepsMs());
+    known.setLastReplicatedExpiryMs(index, nonDecreasingWallClockMs());
     return false;
   }
 
@@ -349,11 +350,11 @@ final class NftMapTracker {
     return Math.max(EXPIRY_TOLERANCE_MS, localEntry.lifeMs() * refreshPercent / 100);
   }
 
-  private NftEntry toEntry(Element element, long expiryMs) {
+  private NftEntry toNftEntryWithExpiry(Element element, long expiryMs) {
     return NftEntry.of(
         shape,
         new Element(element.key(), element.data(), element.timeoutMs(), expiryMs),
-        nowIgnoringBackwardClockStepsMs());
+        nonDecreasingWallClockMs());
   }
 
   synchronized long estimatedElementLifetimeMs() {
@@ -365,7 +366,7 @@ final class NftMapTracker {
    * which the system clock has been set back. Setting the clock back therefore does not make this
    * time go backwards.
    */
-  long nowIgnoringBackwardClockStepsMs() {
+  long nonDecreasingWallClockMs() {
     return clock.millis() + clock.behindMillis();
   }
 
@@ -437,7 +438,7 @@ final class NftMapTracker {
   /** Returns whether the element is not cached, or its cached expiry has passed. */
   synchronized boolean isElementUncachedOrExpired(Bytes key) {
     int index = known.find(key);
-    return index < 0 || known.expiryMs(index) <= nowIgnoringBackwardClockStepsMs();
+    return index < 0 || known.expiryMs(index) <= nonDecreasingWallClockMs();
   }
 
   /** Returns the number of elements at the last scan, including permanent elements. */

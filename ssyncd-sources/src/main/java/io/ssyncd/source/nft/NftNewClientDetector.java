@@ -64,17 +64,17 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
     flows.incrementAndGet();
     for (NftMapTracker map : registry.allTrackers()) {
       List<Bytes> unknown =
-          ConnectionMapKeys.candidateKeys(map.shape().key(), flow).stream()
+          ConnectionToNftKeyMapper.possibleMapKeysForConnection(map.mapShape().key(), flow).stream()
               .filter(map::isElementUncachedOrExpired)
               .toList();
       if (!unknown.isEmpty()) {
-        lookUpElements(map, unknown);
+        lookUpInKernelAndReplicateChanges(map, unknown);
       }
     }
     sleepIfCpuBudgetExhausted();
   }
 
-  private synchronized void lookUpElements(NftMapTracker map, List<Bytes> keys) {
+  private synchronized void lookUpInKernelAndReplicateChanges(NftMapTracker map, List<Bytes> keys) {
     if (closed) {
       return;
     }
@@ -85,7 +85,7 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
         maps = from;
       }
       long behindMs = clock.behindMillis();
-      for (Element element : from.get(map.shape(), keys)) {
+      for (Element element : from.get(map.mapShape(), keys)) {
         boolean unused = map.recordElementAndReplicateIfChanged(element, behindMs);
       }
     } catch (IOException e) {

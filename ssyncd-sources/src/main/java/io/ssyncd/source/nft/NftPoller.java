@@ -160,7 +160,8 @@ final class NftPoller implements Runnable {
       return 0;
     }
     long most = Math.min(LONGEST_PAUSE_NANOS, registry.nanosUntilNextMapDiscovery(now));
-    return Math.max(PollSchedule.SHORTEST_NANOS, schedule.idle(registry.names(), now, most));
+    return Math.max(
+        PollSchedule.SHORTEST_NANOS, schedule.idle(registry.trackedMapNames(), now, most));
   }
 
   /**
@@ -207,18 +208,18 @@ final class NftPoller implements Runnable {
       schedule.hint(System.nanoTime());
     }
     if (registry.discoverMapsIfDue(openMapsIfNeeded(), System.nanoTime())) {
-      schedule.retain(registry.names());
+      schedule.retain(registry.trackedMapNames());
       for (String code :
           List.of(
               WarningCatalogue.TABLE_SLOW.code(),
               WarningCatalogue.TABLE_UNREADABLE.code(),
               WarningCatalogue.NFT_MAP_FULL.code())) {
-        health.retain(code, registry.names());
+        health.retain(code, registry.trackedMapNames());
       }
     }
     for (NftMapTracker map : registry.allTrackers()) {
       long now = System.nanoTime();
-      boolean due = schedule.due(map.shape().name(), now) - now <= 0;
+      boolean due = schedule.due(map.mapShape().name(), now) - now <= 0;
       if ((due || map.isExpiryCheckDue(now)) && !reporter.isDropped()) {
         scanMap(map, due);
       }
@@ -241,16 +242,16 @@ final class NftPoller implements Runnable {
    * @param fullScan true to list the whole map, false to look up only the elements that expire soon
    */
   private void scanMap(NftMapTracker map, boolean fullScan) throws IOException {
-    String name = map.shape().name();
+    String name = map.mapShape().name();
     try {
       NftMaps from = openMapsIfNeeded();
-      long begin = cpuOrElapsedTimeNanos(from);
+      long begin = readScanCostClockNanos(from);
       NftMapScan scan = new NftMapScan(map, clock.behindMillis(), () -> stopped);
       boolean same =
           fullScan
               ? scan.scanAllAndCheckMapStillExists(from)
               : scan.lookUpExpiringAndCheckMapStillExists(from);
-      long cost = cpuOrElapsedTimeNanos(from) - begin;
+      long cost = readScanCostClockNanos(from) - begin;
       long now = System.nanoTime();
       map.scheduleExpiryCheck(now, cost);
       health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
@@ -288,12 +289,12 @@ final class NftPoller implements Runnable {
    * the external nft program does the scan, elapsed time is used, because the program's CPU time is
    * unavailable.
    */
-  private static long cpuOrElapsedTimeNanos(NftMaps maps) {
+  private static long readScanCostClockNanos(NftMaps maps) {
     return maps instanceof CommandLineNftMaps ? System.nanoTime() : ProcessorTime.nanos();
   }
 
   private void updateMapFullWarning(NftMapTracker map) {
-    MapShape shape = map.shape();
+    MapShape shape = map.mapShape();
     if (shape.size() > 0 && map.elementCount() * 10L >= shape.size() * 9L) {
       String text =
           "The nftables map "

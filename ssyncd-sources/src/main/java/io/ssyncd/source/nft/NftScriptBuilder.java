@@ -75,13 +75,13 @@ final class NftScriptBuilder {
       Matcher matcher = ERROR_LINE.matcher(errorLine);
       if (matcher.matches()) {
         Bytes key = keysByLine.get(Integer.parseInt(matcher.group(1)) - 1);
-        refused.add(new Refusal(key, classifyError(matcher.group(2))));
+        refused.add(new Refusal(key, refusalReasonForErrorText(matcher.group(2))));
       }
     }
     return refused;
   }
 
-  private static Refusal.Why classifyError(String text) {
+  private static Refusal.Why refusalReasonForErrorText(String text) {
     return switch (text) {
       case "No such file or directory" -> Refusal.Why.GONE;
       case "File exists" -> Refusal.Why.THERE;

@@ -12,8 +12,8 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.polled.PollSchedule;
+import io.ssyncd.source.polled.PollerToStandbyIntakeAdapter;
 import io.ssyncd.source.polled.SourceHealth;
-import io.ssyncd.source.polled.StandbyIntakeAdapter;
 import io.ssyncd.source.polled.WriteBack;
 import java.time.Duration;
 import java.util.List;
@@ -113,7 +113,7 @@ public final class NftSource implements SessionSource {
   }
 
   @Override
-  public boolean canReportChangesOnFollower() {
+  public boolean canReportLocalChangesAsFollower() {
     return true;
   }
 
@@ -123,9 +123,10 @@ public final class NftSource implements SessionSource {
    * only the polling done as leader.
    */
   @Override
-  public synchronized void startReportingChangesOnFollower(StandbyIntake intake, long sinceMs) {
+  public synchronized void startReportingLocalChangesAsFollower(
+      StandbyIntake intake, long sinceMs) {
     Intake packets =
-        new StandbyIntakeAdapter(
+        new PollerToStandbyIntakeAdapter(
             intake,
             sinceMs,
             element ->

@@ -2,7 +2,7 @@ package io.ssyncd.source.nft;
 
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.source.polled.RecentlyCreatedRecords;
+import io.ssyncd.source.polled.LocalRecordCreationTimes;
 import io.ssyncd.table.TableView;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class NftStandbyChangeFilter {
   private final Function<SessionKey, @Nullable SessionRecord> written;
-  private final RecentlyCreatedRecords created = new RecentlyCreatedRecords();
+  private final LocalRecordCreationTimes created = new LocalRecordCreationTimes();
 
   /**
    * Creates a filter that recognises the elements that ssyncd wrote.
@@ -29,17 +29,17 @@ final class NftStandbyChangeFilter {
   /** Returns whether a client packet created or refreshed the element. */
   boolean wasCreatedOrRefreshedByClientPacket(SessionRecord element, TableView table) {
     SessionRecord sent = written.apply(element.key());
-    if (isElementUnchangedCopyOfRecord(sent, element)
-        || isElementUnchangedCopyOfRecord(table.get(element.key()), element)) {
+    if (elementStillMatchesReplicatedRecord(sent, element)
+        || elementStillMatchesReplicatedRecord(table.get(element.key()), element)) {
       return false;
     }
     if (sent == null) {
-      created.onCreated(element.key(), element.usedMs());
+      created.onRecordCreatedLocally(element.key(), element.usedMs());
     }
     return true;
   }
 
-  private static boolean isElementUnchangedCopyOfRecord(
+  private static boolean elementStillMatchesReplicatedRecord(
       @Nullable SessionRecord record, SessionRecord element) {
     return record != null
         && record.sameTarget(element)
@@ -55,7 +55,7 @@ final class NftStandbyChangeFilter {
   SessionRecord resolveBackendConflict(SessionRecord local, SessionRecord replicated) {
     boolean live =
         NftEntry.of(replicated).filter(entry -> entry.endMs() > local.usedMs()).isPresent();
-    if (!live || !created.wasCreatedRecently(local.key(), local.usedMs())) {
+    if (!live || !created.wasCreatedShortlyBefore(local.key(), local.usedMs())) {
       return local;
     }
     // The replicated backend wins. Advance the replicated record's time past the local element's

@@ -45,7 +45,7 @@ public final class DumpEnd {
   }
 
   /** Resets the detector when a new dump is requested. */
-  void onRequestSent(long nanos) {
+  void onDumpRequested(long nanos) {
     requestedNanos = nanos;
     lastFrameNanos = nanos;
     sessionsSeen = false;
@@ -83,7 +83,7 @@ public final class DumpEnd {
     return endReason;
   }
 
-  How endReason() {
+  How howDumpEnded() {
     return endReason;
   }
 }

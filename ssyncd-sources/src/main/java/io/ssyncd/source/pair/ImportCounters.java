@@ -26,7 +26,7 @@ final class ImportCounters {
         Long::sum);
   }
 
-  ImportReport.Counts toCounts(long pendingDeletionCount) {
+  ImportReport.Counts toImportReportCounts(long pendingDeletionCount) {
     return new ImportReport.Counts(
         frames,
         added,

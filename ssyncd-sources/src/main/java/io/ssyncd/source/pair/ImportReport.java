@@ -86,6 +86,6 @@ public record ImportReport(
 
   /** Returns messages for the operator about uncertain or suspicious results. */
   public List<String> notes() {
-    return ImportReportNotes.buildNotes(this);
+    return ImportReportNoteBuilder.buildNotes(this);
   }
 }

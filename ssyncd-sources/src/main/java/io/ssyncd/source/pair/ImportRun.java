@@ -151,17 +151,17 @@ public final class ImportRun {
     try {
       importWithReconnects(progress);
     } catch (IOException progressFailure) {
-      flushAndAwaitCommit();
+      submitRemainingEntriesAndAwaitCommit();
       throw progressFailure;
     }
-    flushAndAwaitCommit();
+    submitRemainingEntriesAndAwaitCommit();
     return report;
   }
 
   private void importWithReconnects(Progress progress)
       throws IOException, ImportOverException, InterruptedException {
     Backoff backoff = new Backoff(FIRST_PAUSE, LONGEST_PAUSE);
-    while (shouldContinue()) {
+    while (shouldContinueImporting()) {
       try (Socket socket = connect()) {
         readFrames(socket, progress);
       } catch (MasterLostException e) {
@@ -192,7 +192,8 @@ public final class ImportRun {
   }
 
   /** Waits until all imported records are committed. Pending deletions are discarded. */
-  private void flushAndAwaitCommit() throws ImportOverException, InterruptedException {
+  private void submitRemainingEntriesAndAwaitCommit()
+      throws ImportOverException, InterruptedException {
     importer.replicatePendingXtRecentEntries();
     importer.discardPendingDeletions();
     try {
@@ -215,10 +216,10 @@ public final class ImportRun {
     }
   }
 
-  private boolean shouldContinue() {
+  private boolean shouldContinueImporting() {
     return !stopRequested
         && switch (until.end()) {
-          case DUMP -> dump.endReason() == DumpEnd.How.NOT_YET;
+          case DUMP -> dump.howDumpEnded() == DumpEnd.How.NOT_YET;
           case TIME -> System.nanoTime() - startNanos < until.time().toNanos();
           case NEVER -> true;
         };
@@ -249,7 +250,7 @@ public final class ImportRun {
     }
     outageTimer.onConnected(System.nanoTime());
     importer.onConnected();
-    dump.onRequestSent(System.nanoTime());
+    dump.onDumpRequested(System.nanoTime());
     log.info("Import: connected to the legacy master {}.", name);
     return socket;
   }
@@ -257,8 +258,8 @@ public final class ImportRun {
   private void readFrames(Socket socket, Progress progress)
       throws MasterLostException, IOException, ImportOverException {
     PairDecoder decoder = new PairDecoder();
-    while (shouldContinue()) {
-      ByteBuffer read = read(socket);
+    while (shouldContinueImporting()) {
+      ByteBuffer read = readBytesFromLegacyMaster(socket);
       try {
         decoder.feed(read, this::onFrame);
       } catch (MalformedFrameException e) {
@@ -274,7 +275,7 @@ public final class ImportRun {
   }
 
   /** Returns the bytes received from the master, or an empty buffer if the read timed out. */
-  private ByteBuffer read(Socket socket) throws MasterLostException {
+  private ByteBuffer readBytesFromLegacyMaster(Socket socket) throws MasterLostException {
     try {
       InputStream in = socket.getInputStream();
       int count = in.read(chunk);
@@ -291,7 +292,7 @@ public final class ImportRun {
 
   private void onFrame(PairFrame frame) {
     long now = System.nanoTime();
-    boolean live = dump.endReason() != DumpEnd.How.NOT_YET;
+    boolean live = dump.howDumpEnded() != DumpEnd.How.NOT_YET;
     dump.onFrame(frame, now);
     if (frame instanceof PairFrame.Refused refused && refusals++ < MAX_LOGGED_REFUSALS) {
       log.warn(
@@ -308,12 +309,12 @@ public final class ImportRun {
 
   private void runPeriodicTasks(Progress progress) throws IOException, ImportOverException {
     long now = System.nanoTime();
-    boolean before = dump.endReason() != DumpEnd.How.NOT_YET;
+    boolean before = dump.howDumpEnded() != DumpEnd.How.NOT_YET;
     boolean ended = dump.endDumpIfQuietPeriodElapsed(now) != DumpEnd.How.NOT_YET;
     if (into.isOver()) {
       throw new ImportOverException();
     }
-    importer.applyDueDeletions();
+    importer.applyDeletionsWhoseDelayElapsed();
     if (ended && (!before || now - lastFlushNanos > FLUSH_INTERVAL.toNanos())) {
       lastFlushNanos = now;
       importer.onDumpComplete();
@@ -336,7 +337,7 @@ public final class ImportRun {
     // Add jitter, so that several clients do not reconnect to a restarted master at the same time.
     long millis = pause.toMillis() + ThreadLocalRandom.current().nextLong(1 + pause.toMillis() / 4);
     long end = System.nanoTime() + Duration.ofMillis(millis).toNanos();
-    while (System.nanoTime() < end && shouldContinue()) {
+    while (System.nanoTime() < end && shouldContinueImporting()) {
       if (into.isOver()) {
         throw new ImportOverException();
       }
@@ -352,10 +353,10 @@ public final class ImportRun {
         importer.connectionCount(),
         lastError,
         Duration.ofNanos(System.nanoTime() - startNanos).toSeconds(),
-        dump.endReason(),
+        dump.howDumpEnded(),
         importer.counts(),
-        importer.importedKeys().countsByScope(),
-        dump.endReason() == DumpEnd.How.NOT_YET
+        importer.importedKeys().keyCountsPerFarmOrTable(),
+        dump.howDumpEnded() == DumpEnd.How.NOT_YET
             ? 0
             : importer.importedKeys().countKeysNotResentSinceConnection(importer.connectionCount()),
         importer.receivedClearFrameCount(),

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Turns the legacy master's frames into mutations of the replicated state. The newer version of a
  * record wins. Clear frames are ignored, because the master sends one whenever its connection to
- * Pound opens or closes. Deletions are delayed (see {@link ImportPendingDeletions}), and are
+ * Pound opens or closes. Deletions are delayed (see {@link DeferredLegacyMasterDeletions}), and are
  * discarded if the cluster has a newer record.
  *
  * <p>Used by one thread, which blocks while the ingest queue is full.
@@ -37,12 +37,12 @@ final class LegacyFrameImporter {
   private final ImportOptions options;
   private final HostClock clock;
   private final LegacyJiffiesConverter jiffies;
-  private final ImportKeyMapper keyMapper;
+  private final LegacyKeyToStableIdMapper keyMapper;
   private final PoundSessionImporter sessions;
   private final RecentEntryImporter entries;
-  private final ImportPendingDeletions pendingDeletions =
-      new ImportPendingDeletions(MAX_PENDING_DELETIONS);
-  private final ImportedKeySet importedKeys = new ImportedKeySet(MAX_TRACKED);
+  private final DeferredLegacyMasterDeletions pendingDeletions =
+      new DeferredLegacyMasterDeletions(MAX_PENDING_DELETIONS);
+  private final ImportedRecordKeyTracker importedKeys = new ImportedRecordKeyTracker(MAX_TRACKED);
   private int connection;
   private long clears;
 
@@ -59,7 +59,7 @@ final class LegacyFrameImporter {
     this.options = options;
     this.clock = clock;
     this.jiffies = new LegacyJiffiesConverter(options.jiffiesPerSecond());
-    this.keyMapper = new ImportKeyMapper(intake, options.places());
+    this.keyMapper = new LegacyKeyToStableIdMapper(intake, options.places());
     this.sessions = new PoundSessionImporter(keyMapper, options, clock);
     this.entries = new RecentEntryImporter(intake.table(), clock, jiffies);
   }
@@ -105,12 +105,14 @@ final class LegacyFrameImporter {
       importRecentEntry(entry, isLiveUpdate);
     } else if (frame instanceof PairFrame.SessionGone gone) {
       sessions.counters.frames++;
-      onDeletion(
+      onRecordDeletedByLegacyMaster(
           gone.key(),
-          sessions.hasExpired(gone.key()) ? DeletionTiming.IMMEDIATE : DeletionTiming.DELAYED);
+          sessions.hasReplicatedSessionExpired(gone.key())
+              ? DeletionTiming.IMMEDIATE
+              : DeletionTiming.DELAYED);
     } else if (frame instanceof PairFrame.EntryGone gone) {
       entries.counters.frames++;
-      onDeletion(gone.key(), DeletionTiming.DELAYED);
+      onRecordDeletedByLegacyMaster(gone.key(), DeletionTiming.DELAYED);
     } else if (frame instanceof PairFrame.FarmCleared) {
       clears++;
     } else if (frame instanceof PairFrame.Refused refused) {
@@ -128,7 +130,7 @@ final class LegacyFrameImporter {
       throws ImportOverException {
     HttpKey key = frame.session().key();
     cancelDeletion(key);
-    HttpSession session = sessions.toSessionIfChanged(frame, isLiveUpdate);
+    HttpSession session = sessions.sessionToReplicateOrNull(frame, isLiveUpdate);
     if (session == null) {
       addUnchangedRecordToImportedKeys(key);
       return;
@@ -145,13 +147,14 @@ final class LegacyFrameImporter {
       entries.counters.countRefusal(rejection);
       return;
     }
-    if (!isLiveUpdate && entries.storeForLaterTimestampConversion(frame)) {
+    if (!isLiveUpdate && entries.tryDeferTimestampConversion(frame)) {
       return;
     }
-    replicateIfChanged(frame.key(), entries.toEntryIfChanged(frame, isLiveUpdate));
+    replicateEntryOrTrackAsUnchanged(
+        frame.key(), entries.entryToReplicateOrNull(frame, isLiveUpdate));
   }
 
-  private void replicateIfChanged(RecentKey key, @Nullable RecentEntry entry)
+  private void replicateEntryOrTrackAsUnchanged(RecentKey key, @Nullable RecentEntry entry)
       throws ImportOverException {
     if (entry != null) {
       submitMutationBlocking(new Mutation.Put(entry));
@@ -162,7 +165,7 @@ final class LegacyFrameImporter {
   }
 
   private void cancelDeletion(SessionKey key) {
-    if (pendingDeletions.cancel(key)) {
+    if (pendingDeletions.cancelDeletionIfPending(key)) {
       countersFor(key).kept++;
     }
   }
@@ -185,7 +188,8 @@ final class LegacyFrameImporter {
     }
   }
 
-  private void onDeletion(SessionKey key, DeletionTiming timing) throws ImportOverException {
+  private void onRecordDeletedByLegacyMaster(SessionKey key, DeletionTiming timing)
+      throws ImportOverException {
     boolean waits = key instanceof RecentKey recent && entries.hasJiffiesTimestampsFor(recent);
     if (keyMapper.findReplicatedRecord(key) == null && !importedKeys.contains(key) && !waits) {
       countersFor(key).unchanged++;
@@ -238,18 +242,18 @@ final class LegacyFrameImporter {
     importedKeys.remove(key);
     countersFor(key).removed++;
     if (key instanceof RecentKey recent) {
-      entries.remove(recent);
+      entries.forgetJiffiesTimestampsFor(recent);
     } else {
-      sessions.remove((HttpKey) key);
+      sessions.forgetLastAccessOnLegacyMaster((HttpKey) key);
     }
   }
 
   /**
    * Applies the pending deletions whose delay has elapsed. Must be called several times a second.
    */
-  void applyDueDeletions() throws ImportOverException {
+  void applyDeletionsWhoseDelayElapsed() throws ImportOverException {
     for (SessionKey key : pendingDeletions.keysDueForDeletion(clock.steadyMillis())) {
-      ImportRecordGroup part = ImportRecordGroup.of(key);
+      PoundServiceOrRecentTableId part = PoundServiceOrRecentTableId.of(key);
       int waiting = pendingDeletions.countInServiceOrTable(part);
       if (waiting == 0) {
         continue;
@@ -257,10 +261,10 @@ final class LegacyFrameImporter {
       if (waiting > 1 && importedKeys.count(part) <= waiting) {
         countersFor(key).kept += pendingDeletions.discardAllInServiceOrTable(part);
       } else if (wasUsedInClusterLaterThanOnMaster(key)) {
-        pendingDeletions.removeProcessedDeletion(key);
+        pendingDeletions.removeAppliedOrRejectedDeletion(key);
         countersFor(key).kept++;
       } else {
-        pendingDeletions.removeProcessedDeletion(key);
+        pendingDeletions.removeAppliedOrRejectedDeletion(key);
         deleteReplicatedRecord(key);
       }
     }
@@ -277,7 +281,7 @@ final class LegacyFrameImporter {
    */
   void replicatePendingXtRecentEntries() throws ImportOverException {
     for (RecentKey key : entries.keysAwaitingTimestampConversion()) {
-      replicateIfChanged(key, entries.toEntryIfChanged(key));
+      replicateEntryOrTrackAsUnchanged(key, entries.deferredEntryToReplicateOrNull(key));
     }
     for (RecentEntry entry : entries.recomputeTimestampsAndListChangedEntries()) {
       submitMutationBlocking(new Mutation.Put(entry));
@@ -305,7 +309,7 @@ final class LegacyFrameImporter {
     return clears;
   }
 
-  ImportedKeySet importedKeys() {
+  ImportedRecordKeyTracker importedKeys() {
     return importedKeys;
   }
 
@@ -323,8 +327,9 @@ final class LegacyFrameImporter {
         pendingDeletions.keysDueForDeletion(Long.MAX_VALUE).stream()
             .filter(key -> key instanceof RecentKey)
             .count();
-    counts.put(Kind.HTTP, sessions.counters.toCounts(pendingDeletions.size() - heldEntries));
-    counts.put(Kind.RECENT, entries.counters.toCounts(heldEntries));
+    counts.put(
+        Kind.HTTP, sessions.counters.toImportReportCounts(pendingDeletions.size() - heldEntries));
+    counts.put(Kind.RECENT, entries.counters.toImportReportCounts(heldEntries));
     return counts;
   }
 

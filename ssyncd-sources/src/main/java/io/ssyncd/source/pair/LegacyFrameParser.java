@@ -69,12 +69,12 @@ final class LegacyFrameParser {
     Bytes bytes = readCString(in, "key");
     HttpKey key = new HttpKey(farm, listener, service, bytes);
     if (action == LegacyFrameFormat.ACTION_DELETE) {
-      requireEnd(in);
+      requireNoTrailingBytes(in);
       return new PairFrame.SessionGone(key);
     }
     Bytes address = interner.address(readCString(in, "address"));
     long seconds = in.getLong();
-    requireEnd(in);
+    requireNoTrailingBytes(in);
     if (seconds < 0 || seconds > LegacyFrameFormat.MAX_SECONDS) {
       throw new FrameRefusedException("last-access");
     }
@@ -106,7 +106,7 @@ final class LegacyFrameParser {
     // Subtract 1 from the table name's length byte, because the legacy master counts a terminating
     // NUL that it does not send.
     String table = interner.name(readName(in, (in.get() & 0xff) - 1, "table-name"));
-    requireEnd(in);
+    requireNoTrailingBytes(in);
     requireValidFarmOrTableName(Scope::table, table, "table-name");
     RecentKey key = new RecentKey(table, address);
     if (action == LegacyFrameFormat.RECENT_DELETE) {
@@ -131,7 +131,7 @@ final class LegacyFrameParser {
     }
   }
 
-  private static void requireEnd(ByteBuffer in) throws FrameRefusedException {
+  private static void requireNoTrailingBytes(ByteBuffer in) throws FrameRefusedException {
     if (in.hasRemaining()) {
       throw new FrameRefusedException("too-long");
     }

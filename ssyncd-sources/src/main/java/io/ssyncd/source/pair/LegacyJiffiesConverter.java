@@ -143,12 +143,12 @@ final class LegacyJiffiesConverter {
     overallEstimate.addSample(zero, jiffies);
     connectionEstimate.addSample(zero, jiffies);
     if (isLiveUpdate) {
-      recordLiveUpdate(jiffies, nowMs, monotonicMs);
+      updateFirstAndLatestLiveTimestamps(jiffies, nowMs, monotonicMs);
       liveEstimate.addSample(zero, jiffies);
     }
   }
 
-  private void recordLiveUpdate(long jiffies, long nowMs, long monotonicMs) {
+  private void updateFirstAndLatestLiveTimestamps(long jiffies, long nowMs, long monotonicMs) {
     liveUpdateOnConnection = true;
     if (firstLiveMs < 0) {
       firstLiveMs = nowMs;

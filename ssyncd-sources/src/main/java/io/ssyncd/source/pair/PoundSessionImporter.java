@@ -16,7 +16,7 @@ final class PoundSessionImporter {
   /** The legacy master sends only the low byte of each listener, service and backend ID. */
   private static final int ID_VALUES = 256;
 
-  private final ImportKeyMapper keyMapper;
+  private final LegacyKeyToStableIdMapper keyMapper;
   private final ImportOptions options;
   private final HostClock clock;
   private final Map<String, Optional<FarmConfig>> farms = new HashMap<>();
@@ -26,7 +26,8 @@ final class PoundSessionImporter {
   /** The last access time of each session, as reported by the legacy master. */
   private final Map<HttpKey, Long> masterLastAccessMs = new HashMap<>();
 
-  PoundSessionImporter(ImportKeyMapper keyMapper, ImportOptions options, HostClock clock) {
+  PoundSessionImporter(
+      LegacyKeyToStableIdMapper keyMapper, ImportOptions options, HostClock clock) {
     this.keyMapper = keyMapper;
     this.options = options;
     this.clock = clock;
@@ -36,7 +37,7 @@ final class PoundSessionImporter {
    * Returns the session to replicate, or null if the frame is skipped. This method counts skipped
    * frames, and the caller counts added and updated sessions.
    */
-  @Nullable HttpSession toSessionIfChanged(PairFrame.Session frame, boolean isLiveUpdate) {
+  @Nullable HttpSession sessionToReplicateOrNull(PairFrame.Session frame, boolean isLiveUpdate) {
     HttpSession session = frame.session();
     long now = clock.millis();
     if (isLiveUpdate) {
@@ -58,11 +59,11 @@ final class PoundSessionImporter {
     }
     HttpSession labelled = keyMapper.toReplicatedSession(session);
     return keyMapper.findReplicatedRecord(session.key()) instanceof HttpSession known
-        ? sessionIfUpdateNeedsReplication(labelled, known, ttlMs)
+        ? updateToReplicateOrNull(labelled, known, ttlMs)
         : labelled;
   }
 
-  private @Nullable HttpSession sessionIfUpdateNeedsReplication(
+  private @Nullable HttpSession updateToReplicateOrNull(
       HttpSession importedSession, HttpSession replicatedSession, long ttlMs) {
     long newer = importedSession.lastAccessMs() - replicatedSession.lastAccessMs();
     if (importedSession.equals(replicatedSession)) {
@@ -92,7 +93,7 @@ final class PoundSessionImporter {
     return lastAccessMs == null ? OptionalLong.empty() : OptionalLong.of(lastAccessMs);
   }
 
-  void remove(HttpKey key) {
+  void forgetLastAccessOnLegacyMaster(HttpKey key) {
     masterLastAccessMs.remove(key);
   }
 
@@ -100,7 +101,7 @@ final class PoundSessionImporter {
    * Returns whether the replicated session has exceeded its TTL, so that its deletion is a normal
    * expiry.
    */
-  boolean hasExpired(HttpKey key) {
+  boolean hasReplicatedSessionExpired(HttpKey key) {
     return keyMapper.findReplicatedRecord(key) instanceof HttpSession known
         && isExpired(known, configuredSessionTtlMsOrZero(key), clock.millis());
   }

@@ -99,7 +99,7 @@ final class RecentEntryImporter {
    * converted to wall-clock time later. Returns false if {@link #MAX_RAW_ENTRIES} entries are
    * already stored.
    */
-  boolean storeForLaterTimestampConversion(PairFrame.Entry frame) {
+  boolean tryDeferTimestampConversion(PairFrame.Entry frame) {
     EntryWithJiffiesTimestamps row = storeDumpEntry(frame);
     if (row == null) {
       return false;
@@ -115,8 +115,8 @@ final class RecentEntryImporter {
    * Returns the entry to replicate, or null if the frame is unchanged or outdated. Skipped frames
    * are counted.
    */
-  @Nullable RecentEntry toEntryIfChanged(PairFrame.Entry frame, boolean isLiveUpdate) {
-    EntryWithJiffiesTimestamps row = storeEntryWithJiffiesTimestamps(frame, isLiveUpdate);
+  @Nullable RecentEntry entryToReplicateOrNull(PairFrame.Entry frame, boolean isLiveUpdate) {
+    EntryWithJiffiesTimestamps row = cacheEntryAndSampleJiffies(frame, isLiveUpdate);
     if (row == null) {
       row =
           new EntryWithJiffiesTimestamps(
@@ -127,10 +127,10 @@ final class RecentEntryImporter {
 
   /**
    * Returns the xt_recent entry to replicate for a key, with its jiffies timestamps converted to
-   * wall-clock time. The entry must have been stored by {@link #storeForLaterTimestampConversion}.
+   * wall-clock time. The entry must have been stored by {@link #tryDeferTimestampConversion}.
    * Returns null if the entry is unknown, unchanged or older than the replicated entry.
    */
-  @Nullable RecentEntry toEntryIfChanged(RecentKey key) {
+  @Nullable RecentEntry deferredEntryToReplicateOrNull(RecentKey key) {
     EntryWithJiffiesTimestamps row = rawEntries.get(key);
     return row == null ? null : toWallClockEntryIfChanged(key, row);
   }
@@ -172,10 +172,10 @@ final class RecentEntryImporter {
 
   /** Stores an entry from the legacy master's dump. Returns null if the capacity is reached. */
   private @Nullable EntryWithJiffiesTimestamps storeDumpEntry(PairFrame.Entry frame) {
-    return storeEntryWithJiffiesTimestamps(frame, /* isLiveUpdate= */ false);
+    return cacheEntryAndSampleJiffies(frame, /* isLiveUpdate= */ false);
   }
 
-  private @Nullable EntryWithJiffiesTimestamps storeEntryWithJiffiesTimestamps(
+  private @Nullable EntryWithJiffiesTimestamps cacheEntryAndSampleJiffies(
       PairFrame.Entry frame, boolean isLiveUpdate) {
     long[] stamps = orderTimestampsOldestFirst(frame.jiffies(), frame.index());
     jiffies.addSample(
@@ -240,7 +240,7 @@ final class RecentEntryImporter {
     return rawEntries.containsKey(key);
   }
 
-  void remove(RecentKey key) {
+  void forgetJiffiesTimestampsFor(RecentKey key) {
     rawEntries.remove(key);
   }
 

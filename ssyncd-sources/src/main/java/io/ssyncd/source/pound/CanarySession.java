@@ -34,7 +34,7 @@ final class CanarySession {
 
   private CanarySession() {}
 
-  static boolean isCanary(HttpKey key) {
+  static boolean isCanarySessionKey(HttpKey key) {
     Bytes bytes = key.key();
     if (bytes.length() < PREFIX.length()) {
       return false;
@@ -55,7 +55,8 @@ final class CanarySession {
    *     Pound
    * @return empty if the farm has no such service
    */
-  static Optional<HttpSession> create(FarmConfig farm, String farmName, long dumpSequenceNumber) {
+  static Optional<HttpSession> createForDump(
+      FarmConfig farm, String farmName, long dumpSequenceNumber) {
     for (int l = 0; l < farm.listeners().size(); l++) {
       List<FarmConfig.Service> services = farm.listeners().get(l).services();
       for (int s = 0; s < services.size(); s++) {

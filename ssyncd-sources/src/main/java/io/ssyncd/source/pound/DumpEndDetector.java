@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * therefore delayed by a few milliseconds, or until Pound reports the test session (canary) that
  * ssyncd wrote before the request.
  *
- * <p>Only the reader thread may use this class, except for {@link #result()}.
+ * <p>Only the reader thread may use this class, except for {@link #dumpCompletionFuture()}.
  */
 final class DumpEndDetector {
   /** The socket operations that are needed to detect the end of a dump. */
@@ -114,7 +114,7 @@ final class DumpEndDetector {
    * Returns a future that completes when the dump ends, or fails with the reason why the dump was
    * aborted.
    */
-  CompletableFuture<Dump> result() {
+  CompletableFuture<Dump> dumpCompletionFuture() {
     return result;
   }
 

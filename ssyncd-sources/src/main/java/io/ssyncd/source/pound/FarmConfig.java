@@ -190,7 +190,7 @@ public record FarmConfig(
    * @param nowMs wall-clock milliseconds since 1970
    */
   public Optional<Reason> refusal(HttpSession session, long nowMs) {
-    Optional<Reason> misplaced = explainWhySessionDoesNotFitConfig(session);
+    Optional<Reason> misplaced = findServiceOrBackendMismatch(session);
     if (misplaced.isPresent()) {
       return misplaced;
     }
@@ -212,7 +212,7 @@ public record FarmConfig(
    * Returns why the session's listener, service or backend position does not match this
    * configuration, or empty if all match.
    */
-  Optional<Reason> explainWhySessionDoesNotFitConfig(HttpSession session) {
+  Optional<Reason> findServiceOrBackendMismatch(HttpSession session) {
     HttpKey key = session.key();
     if (key.listener() >= listeners.size()) {
       return Optional.of(Reason.UNKNOWN_LISTENER);

@@ -79,7 +79,7 @@ final class FarmConfigCache {
         file.toAbsolutePath().getParent(),
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     Files.deleteIfExists(written);
-    AtomicFile.replaceWithMode(file, written, content, "rw-------");
+    AtomicFile.replaceWithPermissions(file, written, content, "rw-------");
   }
 
   private Path cacheFilePath() {

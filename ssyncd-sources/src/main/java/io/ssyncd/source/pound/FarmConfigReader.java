@@ -170,7 +170,8 @@ final class FarmConfigReader {
         case "redirect", "redirectappend", "redirectdynamic" -> {
           backends.add(parseRedirect(line));
           backendIdentities.add(
-              PoundServiceIdentity.backendIdentity(Backend.REDIRECT, line.normalized()));
+              PoundServiceIdentity.backendIdentity(
+                  Backend.REDIRECT, line.normalizedTextForComparison()));
         }
         // Pound does not number Emergency backends, so this one is not added to the list.
         case "emergency" -> parseBackend(line);
@@ -183,8 +184,10 @@ final class FarmConfigReader {
         }
         case "orurls" ->
             requests.add(parseOrUrlsBlock(line) + (serviceIgnoreCase ? " in any case" : ""));
-        case "url" -> requests.add(line.normalized() + (serviceIgnoreCase ? " in any case" : ""));
-        case "headrequire", "headdeny" -> requests.add(line.normalized());
+        case "url" ->
+            requests.add(
+                line.normalizedTextForComparison() + (serviceIgnoreCase ? " in any case" : ""));
+        case "headrequire", "headdeny" -> requests.add(line.normalizedTextForComparison());
         case "disabled" -> disabled = line.lenientBooleanArgument();
         case "ignorecase" -> serviceIgnoreCase = line.lenientBooleanArgument();
         default -> skipDirective(line, block);
@@ -283,7 +286,7 @@ final class FarmConfigReader {
         !isEndDirective(line);
         line = nextLineInBlock(block)) {
       skipDirective(line, block);
-      patterns.add(line.normalized());
+      patterns.add(line.normalizedTextForComparison());
     }
     return String.join(" or ", patterns);
   }
@@ -325,7 +328,8 @@ final class FarmConfigReader {
                   ? " is not allowed outside a block"
                   : " is not allowed inside the " + describeBlock(block)));
     }
-    if (!KnownDirectives.contains(line.directive()) && unknown.size() < FarmConfig.MAX_UNKNOWN) {
+    if (!PoundConfigDirectiveNames.contains(line.directive())
+        && unknown.size() < FarmConfig.MAX_UNKNOWN) {
       unknown.add(
           line.location() + ": " + PoundConfigLine.reinterpretLatin1AsUtf8(line.directive()));
     }

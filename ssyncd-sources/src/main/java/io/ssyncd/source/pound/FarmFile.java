@@ -90,9 +90,9 @@ public final class FarmFile {
       log.warn("Farm {}: {}", farm, now.problem().text());
     }
     if (now.problem() == null && now.farm() != null) {
-      runningConfigs.onFileRead(now.farm());
+      runningConfigs.onPoundConfigRead(now.farm());
     } else {
-      runningConfigs.onFileUnreadable();
+      runningConfigs.onPoundConfigMissingOrInvalid();
     }
     ConnectedPoundAndConfig last = connected;
     if (last != null && last.farm() == null) {
@@ -157,7 +157,9 @@ public final class FarmFile {
   public @Nullable PoundFarm pending() {
     PoundFarm running = running();
     PoundFarm file = lastRead.farm();
-    return running == null || file == null || running.isEquivalentTo(file) ? null : file;
+    return running == null || file == null || running.hasSameListenersServicesAndBackends(file)
+        ? null
+        : file;
   }
 
   /** Returns the farm's name exactly as Pound uses it; see {@link FarmConfig#name}. */
@@ -215,10 +217,10 @@ public final class FarmFile {
     }
     return Optional.of(
         WarningCatalogue.CONFIGURATION_NEWER_THAN_PROCESS.createWarning(
-            describeConfigChangedAfterPoundReadIt(path.get(), now.peer())));
+            configNewerThanPoundMessage(path.get(), now.peer())));
   }
 
-  private static String describeConfigChangedAfterPoundReadIt(Path file, Peer peer) {
+  private static String configNewerThanPoundMessage(Path file, Peer peer) {
     return file
         + " was changed after Pound (pid "
         + peer.process().pid()
@@ -249,7 +251,7 @@ public final class FarmFile {
     return new Description(
         null,
         Reason.CONFIGURATION_NEWER_THAN_PROCESS,
-        describeConfigChangedAfterPoundReadIt(path.get(), peer));
+        configNewerThanPoundMessage(path.get(), peer));
   }
 
   /**

@@ -50,7 +50,7 @@ final class FarmStableIds {
    * @param lowPriority whether this service is considered only if all other matching services have
    *     low priority too
    */
-  private record CandidateServiceForStableId(ServiceWithStableIds service, boolean lowPriority) {}
+  private record ServiceMatchingStableId(ServiceWithStableIds service, boolean lowPriority) {}
 
   /**
    * A service's positions in pound.cfg, with the labels (stable IDs) of the service and its
@@ -115,11 +115,13 @@ final class FarmStableIds {
   FarmStableIds(FarmConfig config, List<PoundServiceIdentity> services) {
     Map<String, Integer> equal = new HashMap<>();
     Map<ServiceWithStableIds, List<ServiceKey>> texts = new LinkedHashMap<>();
-    Map<ServiceKey, List<CandidateServiceForStableId>> owners = new HashMap<>();
+    Map<ServiceKey, List<ServiceMatchingStableId>> owners = new HashMap<>();
     for (PoundServiceIdentity names : services) {
       ServiceWithStableIds service =
           new ServiceWithStableIds(names, findServiceInConfig(config, names));
-      int number = equal.merge(names.port() + " " + names.combinedIdentityText(), 1, Integer::sum);
+      int number =
+          equal.merge(
+              names.port() + " " + names.joinAddressNameAndMatchingRules(), 1, Integer::sum);
       backendsByPort
           .computeIfAbsent(service.port, p -> new HashSet<>())
           .addAll(service.backendPositions.keySet());
@@ -129,7 +131,7 @@ final class FarmStableIds {
         own.add(label);
         owners
             .computeIfAbsent(label, l -> new ArrayList<>())
-            .add(new CandidateServiceForStableId(service, text.unnamedServiceTakesPrecedence()));
+            .add(new ServiceMatchingStableId(service, text.unnamedServiceTakesPrecedence()));
       }
     }
     owners.forEach(this::assignStableIdOrMarkAmbiguous);
@@ -141,10 +143,10 @@ final class FarmStableIds {
    * ambiguous if it matches several services.
    */
   private void assignStableIdOrMarkAmbiguous(
-      ServiceKey stableId, List<CandidateServiceForStableId> matchingServices) {
-    List<CandidateServiceForStableId> first =
+      ServiceKey stableId, List<ServiceMatchingStableId> matchingServices) {
+    List<ServiceMatchingStableId> first =
         matchingServices.stream().filter(owner -> !owner.lowPriority()).toList();
-    List<CandidateServiceForStableId> count = first.isEmpty() ? matchingServices : first;
+    List<ServiceMatchingStableId> count = first.isEmpty() ? matchingServices : first;
     if (count.size() == 1) {
       byLabel.put(stableId, count.get(0).service());
     } else {

@@ -108,7 +108,7 @@ public final class FrameDecoder {
     while (in.hasRemaining()) {
       stream.position(in.position());
       if (partialFrame.hasRemaining()) {
-        continuePartialFrame(stream, in, out);
+        appendToPartialFrameAndEmitIfComplete(stream, in, out);
         continue;
       }
       int length = parseFrameAndReturnLength(stream);
@@ -123,8 +123,8 @@ public final class FrameDecoder {
   }
 
   /** Appends input to the buffered partial frame, and emits the frame if it is now complete. */
-  private void continuePartialFrame(ByteBuffer stream, ByteBuffer in, Consumer<Frame> out)
-      throws MalformedFrameException {
+  private void appendToPartialFrameAndEmitIfComplete(
+      ByteBuffer stream, ByteBuffer in, Consumer<Frame> out) throws MalformedFrameException {
     int before = partialFrame.limit();
     int more = Math.min(in.remaining(), partialBytes.length - before);
     stream.get(stream.position(), partialBytes, before, more);

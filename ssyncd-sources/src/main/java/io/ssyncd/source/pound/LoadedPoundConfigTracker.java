@@ -64,14 +64,14 @@ final class LoadedPoundConfigTracker {
   }
 
   /** Records the current contents of pound.cfg. */
-  void onFileRead(PoundFarm currentConfig) {
+  void onPoundConfigRead(PoundFarm currentConfig) {
     ConfigVersion before = versions.peekFirst();
     Instant at = Instant.now();
     boolean untouched =
         before != null
             && newestIsCurrent
-            && !currentConfig.configChangeTime().isAfter(before.lastSeen())
-            && before.farm().isEquivalentTo(currentConfig);
+            && !currentConfig.configFilesLastChangedAt().isAfter(before.lastSeen())
+            && before.farm().hasSameListenersServicesAndBackends(currentConfig);
     if (untouched) {
       versions.removeFirst();
       versions.addFirst(new ConfigVersion(currentConfig, before.effectiveSince(), at));
@@ -83,10 +83,13 @@ final class LoadedPoundConfigTracker {
     // A version of pound.cfg normally takes effect at the file's change time. If a symlink was
     // switched to an older file, that time is earlier than the switch. In that case, use the time
     // at which the previous version was last seen on disk.
-    boolean older = before != null && currentConfig.configChangeTime().isBefore(before.lastSeen());
+    boolean older =
+        before != null && currentConfig.configFilesLastChangedAt().isBefore(before.lastSeen());
     versions.addFirst(
         new ConfigVersion(
-            currentConfig, older ? before.lastSeen() : currentConfig.configChangeTime(), at));
+            currentConfig,
+            older ? before.lastSeen() : currentConfig.configFilesLastChangedAt(),
+            at));
     newestIsCurrent = true;
   }
 
@@ -94,7 +97,7 @@ final class LoadedPoundConfigTracker {
    * Records that pound.cfg is missing or invalid, so the configuration of a Pound that starts now
    * is unknown.
    */
-  void onFileUnreadable() {
+  void onPoundConfigMissingOrInvalid() {
     newestIsCurrent = false;
   }
 
@@ -134,7 +137,7 @@ final class LoadedPoundConfigTracker {
   private PoundFarm preferPoundCfgOverEquivalentCachedCopy(PoundFarm cachedConfig) {
     return versions.stream()
         .map(ConfigVersion::farm)
-        .filter(cachedConfig::isEquivalentTo)
+        .filter(cachedConfig::hasSameListenersServicesAndBackends)
         .findFirst()
         .orElse(cachedConfig);
   }

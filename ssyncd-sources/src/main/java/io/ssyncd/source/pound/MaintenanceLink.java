@@ -3,7 +3,7 @@ package io.ssyncd.source.pound;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Bytes;
-import io.ssyncd.source.pound.PoundState.ComponentPosition;
+import io.ssyncd.source.pound.PoundctlStatusParser.ComponentPosition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -53,10 +53,10 @@ public final class MaintenanceLink {
     this.poundctl = new Poundctl(tool, link.config().maxSessions());
     this.file =
         stateDirectory.map(directory -> directory.resolve(link.config().farm() + ".maintenance"));
-    file.ifPresent(this::loadSavedOverrides);
+    file.ifPresent(this::loadSavedPoundctlOverrides);
   }
 
-  private void loadSavedOverrides(Path from) {
+  private void loadSavedPoundctlOverrides(Path from) {
     try {
       overrides = Bytes.of(Files.readAllBytes(from));
     } catch (NoSuchFileException e) {
@@ -127,7 +127,9 @@ public final class MaintenanceLink {
       return;
     }
     try {
-      PoundOverrides now = PoundOverrides.fromDisabledFlags(farm, poundctl.readDisabledState());
+      PoundctlEnableDisableOverrides now =
+          PoundctlEnableDisableOverrides.fromDisabledFlags(
+              farm, poundctl.readDisabledFlagPerComponent());
       if (link.currentConnection()
           // Use poundctl's output only if the connection to Pound is unchanged. Otherwise the
           // output may come from a restarted Pound.
@@ -135,7 +137,7 @@ public final class MaintenanceLink {
         learn(now.encode());
         applied = new AppliedEnableDisableOverrides(link.lastConnectedPoundProcess(), now.encode());
       }
-      failure = now.containsAllPoundctlChanges() ? null : tooManyOverridesWarning();
+      failure = now.containsAllPoundctlChanges() ? null : tooManyPoundctlOverridesWarning();
     } catch (IOException e) {
       setWarningAndLogIfChanged("cannot read which services and backends are disabled in Pound", e);
     }
@@ -161,8 +163,9 @@ public final class MaintenanceLink {
     List<String> changed = new ArrayList<>();
     try {
       for (Map.Entry<ComponentPosition, Boolean> each :
-          computeChangesToApplyOverrides(farm, encodedOverrides).entrySet()) {
-        poundctl.run(PoundOverrides.poundctlArguments(each.getKey(), each.getValue()));
+          findComponentsToEnableOrDisable(farm, encodedOverrides).entrySet()) {
+        poundctl.run(
+            PoundctlEnableDisableOverrides.poundctlArguments(each.getKey(), each.getValue()));
         changed.add((each.getValue() ? "disabled " : "enabled ") + farm.displayName(each.getKey()));
       }
       applied = now;
@@ -186,7 +189,7 @@ public final class MaintenanceLink {
       return List.of();
     }
     try {
-      return computeChangesToApplyOverrides(farm, encodedOverrides).entrySet().stream()
+      return findComponentsToEnableOrDisable(farm, encodedOverrides).entrySet().stream()
           .map(each -> (each.getValue() ? "disable " : "enable ") + farm.displayName(each.getKey()))
           .toList();
     } catch (IOException e) {
@@ -195,10 +198,10 @@ public final class MaintenanceLink {
     }
   }
 
-  private Map<ComponentPosition, Boolean> computeChangesToApplyOverrides(
+  private Map<ComponentPosition, Boolean> findComponentsToEnableOrDisable(
       PoundFarm farm, Bytes encodedOverrides) throws IOException, InterruptedException {
-    return PoundOverrides.decode(encodedOverrides)
-        .computeEnableAndDisableChanges(farm, poundctl.readDisabledState());
+    return PoundctlEnableDisableOverrides.decode(encodedOverrides)
+        .computeEnableAndDisableChanges(farm, poundctl.readDisabledFlagPerComponent());
   }
 
   /**
@@ -209,7 +212,7 @@ public final class MaintenanceLink {
   public void askAgain() throws InterruptedException {
     if (failure != null) {
       try {
-        var unused = poundctl.readDisabledState();
+        var unused = poundctl.readDisabledFlagPerComponent();
         failure = null;
       } catch (IOException e) {
         log.debug("Farm {}: poundctl is still failing.", link.config().farm(), e);
@@ -217,12 +220,12 @@ public final class MaintenanceLink {
     }
   }
 
-  private Warning tooManyOverridesWarning() {
+  private Warning tooManyPoundctlOverridesWarning() {
     return WarningCatalogue.MAINTENANCE_UNKNOWN.createWarning(
         "Farm "
             + link.config().farm()
             + ": more than "
-            + PoundOverrides.MAX_CHANGES
+            + PoundctlEnableDisableOverrides.MAX_CHANGES
             + " services and backends were disabled or enabled with poundctl. Changes beyond that"
             + " limit are lost at a failover.");
   }

@@ -94,7 +94,7 @@ public final class Mirror {
   }
 
   private synchronized PackedView snapshotSessions() {
-    return sessions.view();
+    return sessions.copyOnWriteView();
   }
 
   /**
@@ -138,7 +138,7 @@ public final class Mirror {
     return overflows;
   }
 
-  synchronized boolean contains(HttpKey key) {
+  synchronized boolean containsSession(HttpKey key) {
     return sessions.get(encodeKey(key), (from, at, length) -> true) != null;
   }
 

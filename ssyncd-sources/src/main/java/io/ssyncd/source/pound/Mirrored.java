@@ -61,8 +61,8 @@ public final class Mirrored {
     long service = from.getInt() & U32;
     HttpKey key = new HttpKey(farm, listener, service, readBytes(from));
     this.session = readBackendAndLastAccess(key, from);
-    this.reported = readOptionalVersion(from);
-    this.notAdopted = readOptionalVersion(from);
+    this.reported = readOptionalSessionVersion(from);
+    this.notAdopted = readOptionalSessionVersion(from);
     this.generation = from.getLong();
     this.previous = null;
   }
@@ -104,11 +104,11 @@ public final class Mirrored {
    * replicate. Returns null if there is none. The leader skips a version if the setting {@code
    * http.adopt} excludes it (see {@link Adopt}), or if the cluster has already deleted the session.
    */
-  @Nullable HttpSession versionSkippedByLeader() {
+  @Nullable HttpSession versionNotAdoptedByLeader() {
     return notAdopted;
   }
 
-  void setVersionSkippedByLeader(HttpSession skippedVersion) {
+  void setVersionNotAdoptedByLeader(HttpSession skippedVersion) {
     notAdopted = skippedVersion;
     mirror.updateStoredSessionIfPresent(session.key(), now -> now.notAdopted = skippedVersion);
   }
@@ -116,8 +116,8 @@ public final class Mirrored {
   void encodeTo(ByteBuffer to) {
     writeKey(session.key(), to);
     writeBackendAndLastAccess(session, to);
-    writeOptionalVersion(reported, to);
-    writeOptionalVersion(notAdopted, to);
+    writeOptionalSessionVersion(reported, to);
+    writeOptionalSessionVersion(notAdopted, to);
     to.putLong(generation);
   }
 
@@ -132,7 +132,7 @@ public final class Mirrored {
     to.putLong(session.lastAccessMs());
   }
 
-  private void writeOptionalVersion(@Nullable HttpSession version, ByteBuffer to) {
+  private void writeOptionalSessionVersion(@Nullable HttpSession version, ByteBuffer to) {
     if (version == null || version.equals(session)) {
       to.put((byte) (version == null ? 0 : 1));
     } else {
@@ -152,7 +152,7 @@ public final class Mirrored {
     return new HttpSession(key, backend, address, from.getLong());
   }
 
-  private @Nullable HttpSession readOptionalVersion(ByteBuffer from) {
+  private @Nullable HttpSession readOptionalSessionVersion(ByteBuffer from) {
     return switch (from.get()) {
       case 0 -> null;
       case 1 -> session;

@@ -32,7 +32,8 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
    *     unreadable, and the file's modification time is used instead.
    * @throws LinkException if the process runs as an untrusted user or has exited
    */
-  static Peer identifyPoundProcess(PoundSocket socket, Path socketPath, PoundUserCheck userCheck)
+  static Peer identifyPoundProcess(
+      PoundSocket socket, Path socketPath, PoundProcessOwnerTrustCheck userCheck)
       throws IOException {
     Credentials credentials = socket.peerCredentials();
     int uid = credentials.getUid();

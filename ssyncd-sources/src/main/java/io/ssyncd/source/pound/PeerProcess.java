@@ -53,7 +53,7 @@ public record PeerProcess(long pid, long startTicks) {
   }
 
   /** Returns whether a signal or a debugger has stopped this process. */
-  boolean isStopped() {
+  boolean isSuspendedBySignalOrDebugger() {
     return ProcStatEntry.readForPid(pid)
         .filter(stat -> stat.startTicks() == startTicks)
         .filter(stat -> stat.state() == 'T' || stat.state() == 't')

@@ -36,7 +36,7 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
    * Returns the line with a lower-case directive and normalised surrounding whitespace, for
    * comparisons.
    */
-  String normalized() {
+  String normalizedTextForComparison() {
     return lowerCaseDirective() + " " + argumentText();
   }
 

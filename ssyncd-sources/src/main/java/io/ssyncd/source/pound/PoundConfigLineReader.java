@@ -161,11 +161,11 @@ final class PoundConfigLineReader {
     }
     byte[] content;
     try (InputStream in = Files.newInputStream(file)) {
-      recordFileTimes(file);
+      updateConfigChangeTimeFromFile(file);
       content = in.readNBytes(MAX_FILE_BYTES + 1);
       // Read the file's mtime and ctime again, because the file may have been modified while its
       // content was read.
-      recordFileTimes(file);
+      updateConfigChangeTimeFromFile(file);
     } catch (IOException e) {
       throw new FarmConfigException(
           locationForErrors + ": " + file + " cannot be read: " + describeReadError(e));
@@ -228,7 +228,7 @@ final class PoundConfigLineReader {
   private void openDirectory(Path directory, PoundConfigLine line) throws FarmConfigException {
     List<Path> included = new ArrayList<>();
     try (DirectoryStream<Path> found = Files.newDirectoryStream(directory)) {
-      recordFileTimes(directory);
+      updateConfigChangeTimeFromFile(directory);
       for (Path file : found) {
         if (isIncludableFileName(String.valueOf(file.getFileName()))) {
           included.add(file);
@@ -266,28 +266,29 @@ final class PoundConfigLineReader {
             || (name.endsWith(".conf") && name.length() > 5));
   }
 
-  private void recordFileTimes(Path path) throws IOException {
+  private void updateConfigChangeTimeFromFile(Path path) throws IOException {
     Instant modified = Files.getLastModifiedTime(path).toInstant();
     newest = laterOf(newest, modified);
     changed = laterOf(changed, modified);
-    changed = laterOf(changed, changeTime(path));
-    recordSymlinkTimes(path.toAbsolutePath(), 0);
+    changed = laterOf(changed, readCtime(path));
+    updateConfigChangeTimeFromSymlinks(path.toAbsolutePath(), 0);
   }
 
   /**
    * Advances the configuration's change time to the newest ctime of any symbolic link in the path.
    * Repointing a link can change the configuration without modifying any file.
    */
-  private void recordSymlinkTimes(Path path, int linksFollowed) throws IOException {
+  private void updateConfigChangeTimeFromSymlinks(Path path, int linksFollowed) throws IOException {
     for (Path part = path; part != null; part = part.getParent()) {
       if (Files.isSymbolicLink(part) && linksFollowed < MAX_LINKS) {
-        changed = laterOf(changed, changeTime(part, LinkOption.NOFOLLOW_LINKS));
-        recordSymlinkTimes(part.resolveSibling(Files.readSymbolicLink(part)), linksFollowed + 1);
+        changed = laterOf(changed, readCtime(part, LinkOption.NOFOLLOW_LINKS));
+        updateConfigChangeTimeFromSymlinks(
+            part.resolveSibling(Files.readSymbolicLink(part)), linksFollowed + 1);
       }
     }
   }
 
-  private static Instant changeTime(Path path, LinkOption... options) throws IOException {
+  private static Instant readCtime(Path path, LinkOption... options) throws IOException {
     return ((FileTime) Files.getAttribute(path, "unix:ctime", options)).toInstant();
   }
 

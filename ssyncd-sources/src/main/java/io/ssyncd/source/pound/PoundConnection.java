@@ -152,7 +152,7 @@ public final class PoundConnection {
       DumpEndDetector activeDump = dump;
       int ready =
           socket
-              .socketQueueForReaderThread()
+              .bufferProbeForReaderThread()
               .awaitReadable(activeDump == null ? IDLE_WAIT_MS : DUMP_WAIT_MS);
       int bytes = 0;
       if (ready != 0) {
@@ -171,7 +171,7 @@ public final class PoundConnection {
         return;
       }
       if (sender.hasPoundStoppedReading()
-          && socket.socketQueueForReaderThread().sendQueueBytes().orElse(0) == 0) {
+          && socket.bufferProbeForReaderThread().sendQueueBytes().orElse(0) == 0) {
         sender.markPoundAsReadingAgain();
       }
     }
@@ -186,7 +186,7 @@ public final class PoundConnection {
     sendsBeforeLastDump = sendsBeforeDump;
     lastDump = done;
     dump = null;
-    activeDump.result().complete(done);
+    activeDump.dumpCompletionFuture().complete(done);
     return onDump.processDumpAndReturnWhetherToStayConnected(done);
   }
 
@@ -201,7 +201,7 @@ public final class PoundConnection {
 
     @Override
     public OptionalInt sendQueueBytes() {
-      OptionalInt now = socket.socketQueueForReaderThread().sendQueueBytes();
+      OptionalInt now = socket.bufferProbeForReaderThread().sendQueueBytes();
       if (now.orElse(Integer.MAX_VALUE) < lastUnsent) {
         progressNanos = System.nanoTime();
       }
@@ -211,12 +211,12 @@ public final class PoundConnection {
 
     @Override
     public OptionalInt receiveQueueBytes() {
-      return socket.socketQueueForReaderThread().receiveQueueBytes();
+      return socket.bufferProbeForReaderThread().receiveQueueBytes();
     }
 
     @Override
     public boolean isPeerClosed() {
-      return (socket.socketQueueForReaderThread().awaitReadable(0) & SocketBufferProbe.HUNG_UP)
+      return (socket.bufferProbeForReaderThread().awaitReadable(0) & SocketQueueInspector.HUNG_UP)
           != 0;
     }
 
@@ -240,8 +240,8 @@ public final class PoundConnection {
    * Returns whether the last frame sent is a ping that Pound has not read. May be called from any
    * thread.
    */
-  boolean isPingUnread() {
-    return sender.isPingUnread();
+  boolean isLastPingUnreadByPound() {
+    return sender.isLastPingUnreadByPound();
   }
 
   /** Makes the read loop exit within about 100 ms. */
@@ -254,7 +254,7 @@ public final class PoundConnection {
     sender.close();
     DumpEndDetector activeDump = dump;
     if (activeDump != null) {
-      activeDump.result().completeExceptionally(new IOException(reason));
+      activeDump.dumpCompletionFuture().completeExceptionally(new IOException(reason));
     }
   }
 
@@ -327,7 +327,7 @@ public final class PoundConnection {
    */
   public @Nullable Dump settled() throws IOException, InterruptedException {
     DumpEndDetector activeDump = dump;
-    return activeDump == null ? lastDump : awaitDump(activeDump.result());
+    return activeDump == null ? lastDump : awaitDump(activeDump.dumpCompletionFuture());
   }
 
   private CompletableFuture<Dump> requestDumpWithEventDeliveryCheck() throws IOException {
@@ -340,7 +340,7 @@ public final class PoundConnection {
     FarmConfig runningConfig = farm.describing(peer).config();
     Optional<HttpSession> canary =
         checkPoundSendsEvents && runningConfig != null
-            ? CanarySession.create(runningConfig, config.farm(), generation)
+            ? CanarySession.createForDump(runningConfig, config.farm(), generation)
             : Optional.empty();
     DumpEndDetector next =
         new DumpEndDetector(
@@ -367,9 +367,10 @@ public final class PoundConnection {
       }
     }
     if (!sender.isOpen()) {
-      next.result().completeExceptionally(new IOException("the connection to Pound was closed"));
+      next.dumpCompletionFuture()
+          .completeExceptionally(new IOException("the connection to Pound was closed"));
     }
-    return next.result();
+    return next.dumpCompletionFuture();
   }
 
   private Dump awaitDump(CompletableFuture<Dump> result) throws IOException, InterruptedException {

@@ -120,7 +120,7 @@ public final class PoundFarm {
     return sessionRelevantText;
   }
 
-  Instant configChangeTime() {
+  Instant configFilesLastChangedAt() {
     return lastChanged;
   }
 
@@ -128,7 +128,7 @@ public final class PoundFarm {
    * Returns whether both configurations have the same listeners, services, backends and session
    * settings.
    */
-  boolean isEquivalentTo(PoundFarm other) {
+  boolean hasSameListenersServicesAndBackends(PoundFarm other) {
     return config.listeners().equals(other.config.listeners())
         && names.equals(other.names)
         && globalBackends.equals(other.globalBackends);
@@ -169,7 +169,7 @@ public final class PoundFarm {
    * Returns whether pound.cfg marks the service or backend as disabled. Always false for a
    * listener.
    */
-  boolean isDisabled(PoundState.ComponentPosition component) {
+  boolean isDisabled(PoundctlStatusParser.ComponentPosition component) {
     return component.backend() >= 0
         ? config
             .listeners()
@@ -189,7 +189,7 @@ public final class PoundFarm {
   }
 
   /** Returns a human-readable name for a listener, service or backend. */
-  String displayName(PoundState.ComponentPosition component) {
+  String displayName(PoundctlStatusParser.ComponentPosition component) {
     String port = "port " + (listenerStableId(component.listener()) - HttpKey.FIRST_LABEL);
     if (component.service() < 0) {
       return port;
@@ -217,7 +217,7 @@ public final class PoundFarm {
     // The following check also excludes sessions on an Emergency backend from replication. Pound
     // reports such a session with backend index 0, but its address does not match backend 0 in
     // pound.cfg.
-    if (service == null || config.explainWhySessionDoesNotFitConfig(reported).isPresent()) {
+    if (service == null || config.findServiceOrBackendMismatch(reported).isPresent()) {
       return Optional.empty();
     }
     return Optional.of(
@@ -291,7 +291,7 @@ public final class PoundFarm {
   public Place place(HttpSession session) {
     HttpKey key = session.key();
     if (!key.isLabelled()) {
-      Optional<Reason> reason = config.explainWhySessionDoesNotFitConfig(session);
+      Optional<Reason> reason = config.findServiceOrBackendMismatch(session);
       return new Place(reason.isPresent() ? null : session, reason.orElse(null));
     }
     FarmStableIds.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);

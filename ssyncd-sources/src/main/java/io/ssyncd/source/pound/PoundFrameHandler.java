@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 final class PoundFrameHandler {
   private final Mirror mirror;
   private final SessionsWrittenSinceDump sent;
-  private final PoundVerificationDumpSchedule readBack = new PoundVerificationDumpSchedule();
+  private final StandbySyncVerificationSchedule readBack = new StandbySyncVerificationSchedule();
   private final FarmFile farm;
   private final HostClock clock;
   private final PoundTimestampConverter time;
@@ -114,7 +114,7 @@ final class PoundFrameHandler {
     } else if (frame instanceof Frame.Update update) {
       onSession(time.toClusterTime(update.session()), activeDump, SessionReportOrigin.EVENT);
     } else if (frame instanceof Frame.Delete delete) {
-      onDeletion(delete, activeDump);
+      onSessionDeleteFrame(delete, activeDump);
     } else {
       unexpected.incrementAndGet();
     }
@@ -122,7 +122,7 @@ final class PoundFrameHandler {
 
   private void onSession(
       HttpSession session, @Nullable DumpEndDetector activeDump, SessionReportOrigin origin) {
-    if (CanarySession.isCanary(session.key())) {
+    if (CanarySession.isCanarySessionKey(session.key())) {
       if (activeDump != null) {
         activeDump.onCanarySessionReported(session.key());
       }
@@ -146,11 +146,11 @@ final class PoundFrameHandler {
     }
     Mirrored mirrored = mirror.put(session, generation.get());
     if (mirrored != null) {
-      listener.onSessionReported(mirrored, origin == SessionReportOrigin.DUMP);
+      listener.onSessionReportedByPound(mirrored, origin == SessionReportOrigin.DUMP);
     }
   }
 
-  private void onDeletion(Frame.Delete frame, @Nullable DumpEndDetector activeDump) {
+  private void onSessionDeleteFrame(Frame.Delete frame, @Nullable DumpEndDetector activeDump) {
     HttpKey key = frame.key();
     if (activeDump != null) {
       activeDump.onSessionFrame();
@@ -159,7 +159,7 @@ final class PoundFrameHandler {
     if (read != null && read.mayBelongToGlobalService(frame, mirror.get(key))) {
       return;
     }
-    if (!CanarySession.isCanary(key)) {
+    if (!CanarySession.isCanarySessionKey(key)) {
       Mirrored reported = mirror.remove(key);
       listener.onSessionDeleted(key, reported);
       notifyDumpScheduleOfDeletionOrExpiry(
@@ -169,7 +169,7 @@ final class PoundFrameHandler {
   }
 
   /**
-   * Tells {@link PoundVerificationDumpSchedule} whether a session that Pound deleted had expired.
+   * Tells {@link StandbySyncVerificationSchedule} whether a session that Pound deleted had expired.
    * The deletion of an unexpired session makes a dump due. An expiry shows when Pound last swept
    * its expired sessions.
    *

@@ -16,7 +16,7 @@ final class PoundFrameSender {
   private final PoundLinkConfig config;
   private final PoundSocket socket;
   private final int atomicWriteBytes;
-  private final SocketBufferProbe queue;
+  private final SocketQueueInspector queue;
   private final ReentrantLock sendLock = new ReentrantLock();
   private final ByteBuffer controlBuffer = ByteBuffer.allocateDirect(3 * FrameEncoder.MAX_FRAME);
   private volatile boolean open = true;
@@ -35,7 +35,7 @@ final class PoundFrameSender {
     this.config = config;
     this.socket = socket;
     this.atomicWriteBytes = socket.maxAtomicWriteBytes();
-    this.queue = socket.newSocketQueueForSenderThread();
+    this.queue = socket.newBufferProbeForSenderThread();
   }
 
   /** Returns the largest write that the kernel does not split. */
@@ -163,7 +163,7 @@ final class PoundFrameSender {
       OptionalInt unsent = open ? queue.sendQueueBytes() : OptionalInt.empty();
       // The kernel also empties the send queue when Pound exits, which would look as if Pound had
       // read everything. Check that the connection is still open after reading the queue size.
-      if (!open || (queue.awaitReadable(0) & SocketBufferProbe.HUNG_UP) != 0) {
+      if (!open || (queue.awaitReadable(0) & SocketQueueInspector.HUNG_UP) != 0) {
         throw new IOException(config.socket() + ": the connection to Pound was closed");
       }
       return unsent;
@@ -229,7 +229,7 @@ final class PoundFrameSender {
   }
 
   /** Returns whether the last frame sent is a ping that Pound has not read. */
-  boolean isPingUnread() {
+  boolean isLastPingUnreadByPound() {
     if (!sendLock.tryLock()) {
       return false;
     }

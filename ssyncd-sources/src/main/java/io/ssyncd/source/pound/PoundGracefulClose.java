@@ -51,7 +51,8 @@ final class PoundGracefulClose {
    */
   void close(PoundSocket socketToClose, boolean frameTruncated) {
     try (socketToClose) {
-      if ((socketToClose.socketQueueForReaderThread().awaitReadable(0) & SocketBufferProbe.HUNG_UP)
+      if ((socketToClose.bufferProbeForReaderThread().awaitReadable(0)
+              & SocketQueueInspector.HUNG_UP)
           != 0) {
         return;
       }
@@ -89,12 +90,12 @@ final class PoundGracefulClose {
     long deadline = System.nanoTime() + config.closeTimeout().toNanos();
     long quietSince = 0;
     while (System.nanoTime() < deadline) {
-      int bytesOnFirst = drain(connectionToClose, TICK_MS);
-      int bytesOnSecond = drain(secondConnection, 0);
+      int bytesOnFirst = discardInputAndReturnByteCount(connectionToClose, TICK_MS);
+      int bytesOnSecond = discardInputAndReturnByteCount(secondConnection, 0);
       if (bytesOnFirst < 0 || bytesOnSecond < 0) {
         return; // Pound has closed the connection or exited.
       }
-      OptionalInt unsent = secondConnection.socketQueueForReaderThread().sendQueueBytes();
+      OptionalInt unsent = secondConnection.bufferProbeForReaderThread().sendQueueBytes();
       long now = System.nanoTime();
       if (bytesOnFirst + bytesOnSecond > 0 || (unsent.isPresent() && unsent.getAsInt() != 0)) {
         quietSince = 0;
@@ -111,7 +112,7 @@ final class PoundGracefulClose {
     socket.shutdownOutput();
     long deadline = System.nanoTime() + config.closeTimeout().toNanos();
     while (System.nanoTime() < deadline) {
-      if (drain(socket, TICK_MS) < 0) {
+      if (discardInputAndReturnByteCount(socket, TICK_MS) < 0) {
         return;
       }
     }
@@ -124,8 +125,8 @@ final class PoundGracefulClose {
    * Reads and discards available input. Returns the number of bytes, or -1 at the end of the
    * stream.
    */
-  private int drain(PoundSocket socket, int waitMs) throws IOException {
-    if (socket.socketQueueForReaderThread().awaitReadable(waitMs) == 0) {
+  private int discardInputAndReturnByteCount(PoundSocket socket, int waitMs) throws IOException {
+    if (socket.bufferProbeForReaderThread().awaitReadable(waitMs) == 0) {
       return 0;
     }
     scratch.clear();

@@ -35,7 +35,7 @@ public final class PoundLink implements AutoCloseable {
   private final PoundLinkConfig config;
   private final FarmFile farm;
   private final Executor executor;
-  private final PoundUserCheck userCheck;
+  private final PoundProcessOwnerTrustCheck userCheck;
   private final Mirror mirror;
   private final SessionsWrittenSinceDump sent;
   private final PoundTimestampConverter time;
@@ -45,7 +45,7 @@ public final class PoundLink implements AutoCloseable {
   private final Condition wake = backoffLock.newCondition();
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.READ_BYTES);
   private final PoundLinkHealth health;
-  private final MissingSessionEventsTracker eventStreamCheck;
+  private final PoundEventRecheckScheduler eventStreamCheck;
   private volatile PoundLinkListener listener = PoundLinkListener.NONE;
   private volatile Path path;
   private volatile boolean closing;
@@ -63,9 +63,9 @@ public final class PoundLink implements AutoCloseable {
     this.farm = farm;
     this.executor = executor;
     this.path = config.socket();
-    this.userCheck = new PoundUserCheck(config.user(), farm);
+    this.userCheck = new PoundProcessOwnerTrustCheck(config.user(), farm);
     this.health = new PoundLinkHealth(config);
-    this.eventStreamCheck = new MissingSessionEventsTracker(config.deafCheck());
+    this.eventStreamCheck = new PoundEventRecheckScheduler(config.deafCheck());
     this.mirror = new Mirror(config.farm(), config.maxSessions());
     this.time = new PoundTimestampConverter(config.clock(), farm);
     this.sent =
@@ -233,7 +233,7 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Returns whether a standby should now request a session dump to verify its writes to Pound. */
-  public boolean isDumpDueToVerifyWrites() {
+  public boolean shouldVerifyWritesWithDump() {
     return isUnwritten() || sent.isFull() || frames.isVerificationDumpDue();
   }
 

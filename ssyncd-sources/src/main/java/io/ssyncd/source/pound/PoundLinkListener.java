@@ -21,7 +21,7 @@ interface PoundLinkListener {
    *
    * @param duringSessionDump whether the session may be part of a dump instead of a live event
    */
-  default void onSessionReported(Mirrored session, boolean duringSessionDump) {}
+  default void onSessionReportedByPound(Mirrored session, boolean duringSessionDump) {}
 
   /**
    * Called when Pound reports a deletion, after the session was removed from the {@link Mirror}.

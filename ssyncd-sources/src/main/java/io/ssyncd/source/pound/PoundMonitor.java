@@ -42,7 +42,7 @@ public final class PoundMonitor {
   private final Duration pingTimeout;
   private final PoundReconnectRateLimiter reconnects = new PoundReconnectRateLimiter();
   private @Nullable PoundConnection watched;
-  private @Nullable OtherSocketClientDetector detector;
+  private @Nullable OtherProgramConnectionDetector detector;
   private long connectedNanos;
   private long runningNanos;
   private long pingNanos;
@@ -72,12 +72,14 @@ public final class PoundMonitor {
     if (connection != watched) {
       watched = connection;
       detector =
-          process.pid() == 0 ? null : OtherSocketClientDetector.startWatching(link.socketPath());
+          process.pid() == 0
+              ? null
+              : OtherProgramConnectionDetector.startWatching(link.socketPath());
       runningNanos = now;
       pingNanos = now;
     }
     connectedNanos = now;
-    if (!process.isStopped()) {
+    if (!process.isSuspendedBySignalOrDebugger()) {
       runningNanos = now;
     } else if (now - runningNanos > GRACE.toNanos()) {
       return Readiness.unavailable("Pound (pid " + process.pid() + ") is stopped by a signal");
@@ -86,7 +88,7 @@ public final class PoundMonitor {
       return Readiness.unavailable("Pound does not read its session socket");
     }
     if (detector != null && detector.hasOtherProgramConnectedToSocket()) {
-      if (!reconnects.tryAcquire(now)) {
+      if (!reconnects.tryAcquireReconnectPermit(now)) {
         return Readiness.notReplicating(
             "another program keeps connecting to Pound's session socket");
       }
@@ -134,7 +136,7 @@ public final class PoundMonitor {
    * within the timeout.
    */
   private boolean isPingOverdue(PoundConnection connection, long now) {
-    if (connection.isPingUnread()) {
+    if (connection.isLastPingUnreadByPound()) {
       return now - pingNanos > pingTimeout.toNanos();
     }
     boolean visible = connection.peer().process().pid() != 0;

@@ -111,20 +111,20 @@ final class PoundPendingDeletions {
    * Returns whether the session has an uncommitted deletion, whether or not that deletion has been
    * submitted for replication.
    */
-  boolean contains(HttpKey key) {
+  boolean hasUncommittedDeletion(HttpKey key) {
     return pending.containsKey(key);
   }
 
   /**
    * Returns whether the session's uncommitted deletion has already been submitted for replication.
    */
-  boolean isDeletionSubmitted(HttpKey key) {
+  boolean isDeletionSubmittedToCluster(HttpKey key) {
     PendingDeletion entry = pending.get(key);
     return entry != null && entry.reported;
   }
 
   /** Cancels the pending deletion of a session that has reappeared. */
-  void cancel(HttpKey key) {
+  void cancelDeletionIfPending(HttpKey key) {
     PendingDeletion gone = pending.remove(key);
     if (gone != null && !gone.reported) {
       cancelledCount++;
@@ -179,7 +179,7 @@ final class PoundPendingDeletions {
   }
 
   /** Records that the session's deletion was submitted for replication. */
-  void markDeletionSubmitted(HttpKey key) {
+  void markDeletionSubmittedToCluster(HttpKey key) {
     PendingDeletion entry = pending.get(key);
     if (entry != null && !entry.reported) {
       entry.reported = true;
@@ -220,7 +220,7 @@ final class PoundPendingDeletions {
    * Stops tracking a session deletion that was submitted for replication. Call this method once the
    * session is gone from the replicated state.
    */
-  void markCommitted(HttpKey key) {
+  void forgetCommittedDeletion(HttpKey key) {
     PendingDeletion entry = pending.get(key);
     if (entry != null && entry.reported) {
       pending.remove(key);

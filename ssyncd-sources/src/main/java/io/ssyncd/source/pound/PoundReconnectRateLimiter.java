@@ -27,7 +27,7 @@ final class PoundReconnectRateLimiter {
    * Returns whether a reconnection is allowed now. Each allowed reconnection doubles the minimum
    * delay before the next one. The delay is reset after a long period without reconnections.
    */
-  boolean tryAcquire(long nowNanos) {
+  boolean tryAcquireReconnectPermit(long nowNanos) {
     long sinceNanos = nowNanos - lastNanos;
     if (pauseNanos == 0 || sinceNanos >= BACKOFF_RESET_NANOS) {
       backoff.reset();

@@ -50,7 +50,7 @@ record PoundServiceIdentity(
    * Returns the listener's address, the service's name and its request matching rules as one
    * string. Two services have the same string only if all three are equal.
    */
-  String combinedIdentityText() {
+  String joinAddressNameAndMatchingRules() {
     return address + "|" + name + "|" + requests;
   }
 
@@ -60,7 +60,8 @@ record PoundServiceIdentity(
    * because replicated records contain their hashes.
    *
    * @param ordinalAmongIdenticalServices distinguishes services on one port that have the same
-   *     {@link #combinedIdentityText}: 1 for the first such service, 2 for the second, and so on
+   *     {@link #joinAddressNameAndMatchingRules}: 1 for the first such service, 2 for the second,
+   *     and so on
    */
   List<StableIdCandidate> stableIdCandidates(int ordinalAmongIdenticalServices) {
     List<StableIdCandidate> texts = new ArrayList<>();
@@ -68,10 +69,12 @@ record PoundServiceIdentity(
       texts.add(StableIdCandidate.withoutUnnamedServicePrecedence("name " + name));
     }
     texts.add(new StableIdCandidate("requests " + requests, !name.isEmpty()));
-    texts.add(StableIdCandidate.withoutUnnamedServicePrecedence("all " + combinedIdentityText()));
     texts.add(
         StableIdCandidate.withoutUnnamedServicePrecedence(
-            ordinalAmongIdenticalServices + " " + combinedIdentityText()));
+            "all " + joinAddressNameAndMatchingRules()));
+    texts.add(
+        StableIdCandidate.withoutUnnamedServicePrecedence(
+            ordinalAmongIdenticalServices + " " + joinAddressNameAndMatchingRules()));
     return texts;
   }
 

@@ -26,11 +26,11 @@ final class PoundSocket implements Closeable {
   static final Duration SEND_TIMEOUT = Duration.ofMillis(200);
 
   private final UnixSocketChannel channel;
-  private final SocketBufferProbe queue;
+  private final SocketQueueInspector queue;
 
   private PoundSocket(UnixSocketChannel channel) {
     this.channel = channel;
-    this.queue = new SocketBufferProbe(channel.getFD());
+    this.queue = new SocketQueueInspector(channel.getFD());
   }
 
   /**
@@ -87,16 +87,16 @@ final class PoundSocket implements Closeable {
    * Returns the object with which the reader thread queries this socket's kernel send and receive
    * queues. Other threads must not use the object.
    */
-  SocketBufferProbe socketQueueForReaderThread() {
+  SocketQueueInspector bufferProbeForReaderThread() {
     return queue;
   }
 
   /**
    * Creates a separate object with which a sending thread can query this socket's kernel queues.
-   * Each thread needs its own {@link SocketBufferProbe}, because that class is not thread-safe.
+   * Each thread needs its own {@link SocketQueueInspector}, because that class is not thread-safe.
    */
-  SocketBufferProbe newSocketQueueForSenderThread() {
-    return new SocketBufferProbe(channel.getFD());
+  SocketQueueInspector newBufferProbeForSenderThread() {
+    return new SocketQueueInspector(channel.getFD());
   }
 
   /**

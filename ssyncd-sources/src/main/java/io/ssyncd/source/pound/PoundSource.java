@@ -8,7 +8,7 @@ import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.source.polled.RecentlyCreatedRecords;
+import io.ssyncd.source.polled.LocalRecordCreationTimes;
 import io.ssyncd.table.TableView;
 import java.util.List;
 import java.util.OptionalLong;
@@ -38,14 +38,14 @@ public final class PoundSource implements SessionSource {
   private final Object lock = new Object();
   private final PoundRestartDetector binding = new PoundRestartDetector();
   private final SessionChangePublisher publisher;
-  private final RecentlyCreatedRecords created = new RecentlyCreatedRecords();
+  private final LocalRecordCreationTimes created = new LocalRecordCreationTimes();
 
   /**
    * Publishes session changes while this member is a standby. When the member becomes leader, this
    * object keeps handling events until the leader's {@link #publisher} has started, so that no
    * event is lost.
    */
-  private @Nullable StandbySessionPublisher standby;
+  private @Nullable StandbyPoundSessionCollector standby;
 
   /**
    * The wall clock's offset from cluster time when this source last requested a rewrite of all
@@ -82,7 +82,7 @@ public final class PoundSource implements SessionSource {
       binding.setBaselineProcessForRestartDetection(
           now == null ? null : now.peer().process(), link.written());
     }
-    runOnWorker(this::publishPoundSessionsIfDumpIsAvailable);
+    runOnWorker(this::publishNewerLocalSessionsIfDumpExists);
   }
 
   @Override
@@ -99,15 +99,15 @@ public final class PoundSource implements SessionSource {
    * activity on the leader.
    */
   @Override
-  public boolean canReportChangesOnFollower() {
+  public boolean canReportLocalChangesAsFollower() {
     return config.adopt() != Adopt.NEVER;
   }
 
   @Override
-  public void startReportingChangesOnFollower(StandbyIntake to, long sinceMs) {
-    StandbySessionPublisher next =
-        new StandbySessionPublisher(
-            link, to, sinceMs, selectKeyScheme(to.allMembersSupportServiceLabels()), created);
+  public void startReportingLocalChangesAsFollower(StandbyIntake to, long sinceMs) {
+    StandbyPoundSessionCollector next =
+        new StandbyPoundSessionCollector(
+            link, to, sinceMs, selectKeyScheme(to.allMembersSupportPoundServiceLabels()), created);
     synchronized (lock) {
       publisher.restartOrStopPublishing(null);
       standby = next;
@@ -119,7 +119,7 @@ public final class PoundSource implements SessionSource {
     PoundFarm farm = link.farm().running();
     if (farm != null
         && replicated instanceof HttpSession replicatedSession
-        && created.wasCreatedRecently(local.key(), local.usedMs())
+        && created.wasCreatedShortlyBefore(local.key(), local.usedMs())
         && farm.refusal(replicatedSession, local.usedMs()) == null) {
       return new HttpSession(
           replicatedSession.key(),
@@ -136,13 +136,13 @@ public final class PoundSource implements SessionSource {
    * thread must not query the cluster's state.
    */
   private void reselectKeySchemeForStandbyPublisher() {
-    StandbySessionPublisher current;
+    StandbyPoundSessionCollector current;
     synchronized (lock) {
       current = standby;
     }
     if (current != null) {
       PoundKeyScheme now =
-          selectKeyScheme(current.standbyIngestQueue().allMembersSupportServiceLabels());
+          selectKeyScheme(current.standbyIngestQueue().allMembersSupportPoundServiceLabels());
       synchronized (lock) {
         current.setKeyScheme(now);
       }
@@ -154,7 +154,7 @@ public final class PoundSource implements SessionSource {
     synchronized (lock) {
       publisher.onIngestQueueCapacityAvailable();
     }
-    runOnWorker(this::publishPoundSessionsIfDumpIsAvailable);
+    runOnWorker(this::publishNewerLocalSessionsIfDumpExists);
   }
 
   private void runOnWorker(Runnable task) {
@@ -177,7 +177,7 @@ public final class PoundSource implements SessionSource {
     Intake to;
     synchronized (lock) {
       to = publisher.currentIngestQueue();
-      if (to == null || publisher.state() == SessionChangePublisher.State.REPLACED) {
+      if (to == null || publisher.publishingState() == SessionChangePublisher.State.REPLACED) {
         return false;
       }
       if (binding.checkSameProcessOrRecordRestart(poundProcess)) {
@@ -199,7 +199,7 @@ public final class PoundSource implements SessionSource {
    * state. Does nothing if no session dump from Pound has completed, or if Pound sends no session
    * events. The next completed dump then triggers this comparison.
    */
-  private void publishPoundSessionsIfDumpIsAvailable() {
+  private void publishNewerLocalSessionsIfDumpExists() {
     PoundConnection now = link.currentConnection();
     if (now == null || !checkMayPublishAndReportIfPoundRestarted(now.peer().process())) {
       return;
@@ -238,7 +238,7 @@ public final class PoundSource implements SessionSource {
    * Replaces the outdated keys of the farm's replicated sessions, so that each key contains the
    * current stable ID of its service.
    */
-  private void migrateSessionKeys() {
+  private void migrateSessionKeysToCurrentStableIds() {
     Intake to = activeIngestQueueOrNull();
     if (to == null) {
       return;
@@ -248,13 +248,13 @@ public final class PoundSource implements SessionSource {
       keyScheme = publisher.keyScheme();
     }
     if (keyScheme instanceof PoundKeyScheme.StableIdKeyScheme labels) {
-      SessionKeyMigration.migrateToCurrentStableServiceIds(
+      OutdatedSessionKeyUpdater.migrateToCurrentStableServiceIds(
           labels.farm(),
           to.table(),
           to.table().records(scope),
           (from, here, now, isKnown) -> {
             synchronized (lock) {
-              return publisher.state() == SessionChangePublisher.State.REPORTING
+              return publisher.publishingState() == SessionChangePublisher.State.REPORTING
                   && publisher.tryMoveReplicatedSessionToNewKey(from, here, now, isKnown);
             }
           });
@@ -287,7 +287,7 @@ public final class PoundSource implements SessionSource {
     // Migrate the replicated sessions whose keys have an outdated service ID before publishing
     // Pound's sessions. In this order, a newer session from Pound overwrites the migrated one, and
     // not the reverse.
-    migrateSessionKeys();
+    migrateSessionKeysToCurrentStableIds();
     TableView table = to.table();
     for (HttpKey key : link.mirror().keys()) {
       HttpSession known = keyScheme.findReplicatedSession(table, key);
@@ -312,13 +312,14 @@ public final class PoundSource implements SessionSource {
           // event for the session is always published.
           session.setLastVersionSubmittedToCluster(null);
         } else {
-          publisher.publishIfNewer(session, known, leftover && session.session().equals(found));
+          publisher.publishIfNewerThanReplicated(
+              session, known, leftover && session.session().equals(found));
         }
       }
     }
     synchronized (lock) {
       if (publisher.isStillPublishingInGeneration(run)) {
-        publisher.onComparisonWithReplicatedStateComplete();
+        publisher.onAllLocalSessionsCompared();
       }
     }
   }
@@ -328,9 +329,9 @@ public final class PoundSource implements SessionSource {
    * tracking committed deletions. The worker thread must call this method a few times per second.
    */
   public void tick() {
-    requestRewriteToPoundAfterClockJump();
+    requestSessionRewriteIfClockJumped();
     reselectKeySchemeForStandbyPublisher();
-    resyncIfKeySchemeChanged();
+    resyncIfSessionKeyFormatChanged();
     Intake to = activeIngestQueueOrNull();
     if (to == null) {
       return;
@@ -346,7 +347,7 @@ public final class PoundSource implements SessionSource {
     for (HttpKey key : unconfirmed) {
       if (keyScheme.toReplicatedKey(key).map(table::get).isEmpty()) {
         synchronized (lock) {
-          publisher.pendingDeletions().markCommitted(key);
+          publisher.pendingDeletions().forgetCommittedDeletion(key);
         }
       }
     }
@@ -357,7 +358,7 @@ public final class PoundSource implements SessionSource {
    * clock, because Pound would otherwise expire them early. The request is handled like a restart
    * of Pound, and is made only once per clock step.
    */
-  private void requestRewriteToPoundAfterClockJump() {
+  private void requestSessionRewriteIfClockJumped() {
     if (!link.timestampConverter().needsSessionRewriteAfterClockStep()) {
       rewriteRequestedAtError = OptionalLong.empty();
       return;
@@ -387,16 +388,16 @@ public final class PoundSource implements SessionSource {
    * survives reordering of that file. ssyncd switches to IDs once all members support them and it
    * knows which configuration Pound has loaded.
    */
-  private void resyncIfKeySchemeChanged() {
+  private void resyncIfSessionKeyFormatChanged() {
     PoundKeyScheme now = selectKeyScheme();
     boolean changed;
     synchronized (lock) {
       changed =
-          publisher.state() == SessionChangePublisher.State.REPORTING
+          publisher.publishingState() == SessionChangePublisher.State.REPORTING
               && !publisher.keyScheme().equals(now);
     }
     if (changed) {
-      publishPoundSessionsIfDumpIsAvailable();
+      publishNewerLocalSessionsIfDumpExists();
     }
   }
 
@@ -421,7 +422,7 @@ public final class PoundSource implements SessionSource {
     }
     for (HttpKey key : expiredKeys) {
       synchronized (lock) {
-        if (publisher.state() != SessionChangePublisher.State.REPORTING) {
+        if (publisher.publishingState() != SessionChangePublisher.State.REPORTING) {
           return;
         }
         if (sweep.isExpiredOrAbsentInLocalPound(key)) {
@@ -429,7 +430,7 @@ public final class PoundSource implements SessionSource {
         }
       }
     }
-    migrateSessionKeys();
+    migrateSessionKeysToCurrentStableIds();
   }
 
   /**
@@ -444,7 +445,7 @@ public final class PoundSource implements SessionSource {
       return null;
     }
     synchronized (lock) {
-      return publisher.state() == SessionChangePublisher.State.REPORTING
+      return publisher.publishingState() == SessionChangePublisher.State.REPORTING
           ? publisher.currentIngestQueue()
           : null;
     }
@@ -483,7 +484,7 @@ public final class PoundSource implements SessionSource {
    */
   public boolean reporting() {
     synchronized (lock) {
-      return publisher.state() == SessionChangePublisher.State.REPORTING;
+      return publisher.publishingState() == SessionChangePublisher.State.REPORTING;
     }
   }
 
@@ -513,10 +514,10 @@ public final class PoundSource implements SessionSource {
     }
 
     @Override
-    public void onSessionReported(Mirrored session, boolean dumping) {
+    public void onSessionReportedByPound(Mirrored session, boolean dumping) {
       synchronized (lock) {
         if (!publisher.publishOrDeferReportedSession(session, dumping) && standby != null) {
-          standby.onSessionReported(session, dumping);
+          standby.onSessionReportedByPound(session, dumping);
         }
       }
     }
@@ -533,9 +534,9 @@ public final class PoundSource implements SessionSource {
 
     @Override
     public void onDumpComplete(Dump dump, List<Mirrored> absent) {
-      publishPoundSessionsIfDumpIsAvailable();
+      publishNewerLocalSessionsIfDumpExists();
       synchronized (lock) {
-        publisher.onSessionsMissingFromDump(absent);
+        publisher.treatSessionsMissingFromDumpAsDeleted(absent);
       }
     }
   }

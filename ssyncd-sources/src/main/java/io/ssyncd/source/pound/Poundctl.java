@@ -89,9 +89,10 @@ public final class Poundctl {
    * Returns whether each of Pound's listeners, services and backends is disabled. Throws in the
    * same cases as {@link #list}.
    */
-  Map<PoundState.ComponentPosition, Boolean> readDisabledState()
+  Map<PoundctlStatusParser.ComponentPosition, Boolean> readDisabledFlagPerComponent()
       throws IOException, InterruptedException {
-    return run(List.of("-X", "-C"), from -> PoundState.parseDisabledFlags(from, maxOutputBytes));
+    return run(
+        List.of("-X", "-C"), from -> PoundctlStatusParser.parseDisabledFlags(from, maxOutputBytes));
   }
 
   /** Runs a poundctl command and discards its output. Throws in the same cases as {@link #list}. */
@@ -122,9 +123,9 @@ public final class Poundctl {
     // If poundctl fails, kill its child processes too. A surviving child could keep the output pipe
     // open and block the thread that reads it.
     try (ChildProcess child =
-        new ProcessLauncher(line).readInputFromDevNull().trackDescendants().start()) {
+        new ProcessLauncher(line).readInputFromDevNull().trackDescendantsForLaterKill().start()) {
       T result = parseOutputWithTimeout(child.process(), output);
-      child.disableAutomaticKill();
+      child.disableKillOnTimeoutOrClose();
       return result;
     }
   }

@@ -136,7 +136,7 @@ final class SessionChangePublisher {
     return runId == expectedGeneration && state == State.REPORTING;
   }
 
-  State state() {
+  State publishingState() {
     return state;
   }
 
@@ -163,11 +163,11 @@ final class SessionChangePublisher {
    * @param deletedByCluster whether the cluster has deleted the session although Pound still holds
    *     it; see {@link io.ssyncd.table.TableView#wasLastUsedBeforeClearOrPurge}
    */
-  void publishIfNewer(
+  void publishIfNewerThanReplicated(
       Mirrored session, @Nullable HttpSession replicatedVersion, boolean deletedByCluster) {
     HttpSession now = session.session();
     if (deletedByCluster) {
-      session.setVersionSkippedByLeader(now);
+      session.setVersionNotAdoptedByLeader(now);
     }
     boolean newer =
         replicatedVersion == null || now.lastAccessMs() > replicatedVersion.lastAccessMs();
@@ -181,10 +181,10 @@ final class SessionChangePublisher {
   private void publishSessionUnlessAdoptSettingForbids(
       Mirrored session, @Nullable HttpSession replicatedVersion) {
     if (skippingExistingSessions) {
-      session.setVersionSkippedByLeader(session.session());
+      session.setVersionNotAdoptedByLeader(session.session());
       notAdopted++;
     }
-    if (session.session().equals(session.versionSkippedByLeader())) {
+    if (session.session().equals(session.versionNotAdoptedByLeader())) {
       session.setLastVersionSubmittedToCluster(replicatedVersion);
     } else {
       publishSession(session);
@@ -192,7 +192,7 @@ final class SessionChangePublisher {
   }
 
   /** Called after all of Pound's sessions have been compared with the replicated state. */
-  void onComparisonWithReplicatedStateComplete() {
+  void onAllLocalSessionsCompared() {
     if (skippingExistingSessions && notAdopted > 0) {
       log.warn(
           "Farm {}: Pound already had {} sessions when this member became leader. Because"
@@ -230,7 +230,7 @@ final class SessionChangePublisher {
    *     first.
    */
   boolean publishOrDeferReportedSession(Mirrored session, boolean duringSessionDump) {
-    delayedDeletes.cancel(session.session().key());
+    delayedDeletes.cancelDeletionIfPending(session.session().key());
     if (state != State.REPORTING) {
       return state == State.OVERFLOWED;
     }
@@ -277,7 +277,7 @@ final class SessionChangePublisher {
   }
 
   /** Handles sessions that a dump showed to be no longer in Pound. */
-  void onSessionsMissingFromDump(Collection<Mirrored> sessions) {
+  void treatSessionsMissingFromDumpAsDeleted(Collection<Mirrored> sessions) {
     List<Mirrored> early =
         sessions.stream()
             .filter(
@@ -298,7 +298,7 @@ final class SessionChangePublisher {
    */
   private boolean publishDeletionAndReturnWhetherDelayed(
       HttpKey key, @Nullable Mirrored lastKnownSession) {
-    if (intake == null || state == State.REPLACED || link.mirror().contains(key)) {
+    if (intake == null || state == State.REPLACED || link.mirror().containsSession(key)) {
       return false;
     }
     if (deletes.queueDeletionAndReturnWhetherToPublishNow(
@@ -322,7 +322,7 @@ final class SessionChangePublisher {
    *     matching service
    */
   void publishExpiry(HttpKey keyInReplicatedState, @Nullable HttpKey localPoundKey) {
-    if (localPoundKey == null || !delayedDeletes.contains(localPoundKey)) {
+    if (localPoundKey == null || !delayedDeletes.hasUncommittedDeletion(localPoundKey)) {
       expired++;
       offerToIngestQueue(new Mutation.Delete(keyInReplicatedState));
     }
@@ -355,7 +355,7 @@ final class SessionChangePublisher {
             ? keyScheme.toReplicatedSession(lastReplicated).orElse(sessionWithNewKey)
             : sessionWithNewKey;
     boolean done =
-        alreadyReplicated || delayedDeletes.isDeletionSubmitted(sessionInLocalPound.key());
+        alreadyReplicated || delayedDeletes.isDeletionSubmittedToCluster(sessionInLocalPound.key());
     return (done || offerToIngestQueue(new Mutation.Put(newest)))
         && offerToIngestQueue(new Mutation.Delete(sessionWithOldKey.key()));
   }
@@ -384,15 +384,15 @@ final class SessionChangePublisher {
     if (state != State.REPORTING) {
       return;
     }
-    if (link.mirror().contains(key)) {
-      delayedDeletes.cancel(key);
+    if (link.mirror().containsSession(key)) {
+      delayedDeletes.cancelDeletionIfPending(key);
     } else {
       keyScheme
           .toReplicatedKey(key)
           .filter(replicatedKey -> offerToIngestQueue(new Mutation.Delete(replicatedKey)))
           .ifPresentOrElse(
-              replicatedKey -> delayedDeletes.markDeletionSubmitted(key),
-              () -> delayedDeletes.cancel(key));
+              replicatedKey -> delayedDeletes.markDeletionSubmittedToCluster(key),
+              () -> delayedDeletes.cancelDeletionIfPending(key));
     }
   }
 

@@ -54,7 +54,7 @@ final class CachedRecentRow {
    * stamped the row with the time of the restore. The row therefore looks newer than the client's
    * last packet.
    */
-  void markRestoredWithoutOriginalTimestamp(RecentEntry entry) {
+  void markRestoredWithWriteTimeAsLastSeen(RecentEntry entry) {
     written = entry;
     writtenUntil = row.lastSeen();
     hasWriteTimestamp = true;

@@ -282,7 +282,7 @@ final class ConntrackEvents {
           new ConntrackProcess(
               new ProcessLauncher(List.of(program.toString(), "-E", "-e", "NEW"))
                   .mergeErrorsIntoOutput()
-                  .trackDescendants()
+                  .trackDescendantsForLaterKill()
                   .start());
       // If a wrapper script exits, its child could keep the pipe open and block the reader thread,
       // so kill the orphans.

@@ -127,7 +127,7 @@ public final class JiffiesClock {
    */
   public synchronized JiffiesMoment moment() throws IOException, InterruptedException {
     Calibration current = calibration;
-    if (current == null || !current.isStillValid()) {
+    if (current == null || !current.stillMatchesJiffiesCounter()) {
       calibration = null;
       current = calibrate();
       calibration = current;
@@ -207,7 +207,7 @@ public final class JiffiesClock {
 
   private Calibration calibrate(JiffiesReader reader) throws IOException, InterruptedException {
     JiffiesReader.Reading first = reader.read();
-    OptionalLong sinceBoot = JiffyLengthEstimator.estimateFromUptime(first, width);
+    OptionalLong sinceBoot = JiffyLengthEstimator.estimateTickNanosFromUptime(first, width);
     long tick = sinceBoot.isPresent() ? sinceBoot.getAsLong() : measureTickNanos(reader, first);
     Calibration result = new Calibration(reader, tick, first);
     // Calibration looks for the instant at which a tick starts. Spread the readings of the jiffies
@@ -303,7 +303,7 @@ public final class JiffiesClock {
       return reading.sampledAtNanos() - width.since(reading.jiffies(), baseJiffies) * tick;
     }
 
-    boolean isStillValid() throws InterruptedException {
+    boolean stillMatchesJiffiesCounter() throws InterruptedException {
       if (System.nanoTime() - observedNanos < CONFIRM_NANOS) {
         return true;
       }

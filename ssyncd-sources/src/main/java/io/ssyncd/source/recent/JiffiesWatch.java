@@ -32,10 +32,10 @@ public final class JiffiesWatch implements AutoCloseable {
   /** Starts a daemon thread that samples the given clock. */
   public JiffiesWatch(JiffiesClock clock) {
     this.clock = clock;
-    Threads.startDaemon("jiffies-watch", this::sampleUntilClosed);
+    Threads.startDaemon("jiffies-watch", this::sampleJiffiesClockUntilClosed);
   }
 
-  private void sampleUntilClosed() {
+  private void sampleJiffiesClockUntilClosed() {
     try {
       int readings = 0;
       do {

@@ -44,7 +44,8 @@ final class JiffyLengthEstimator {
    *   <li>The result matches no known tick rate.
    * </ul>
    */
-  static OptionalLong estimateFromUptime(JiffiesReader.Reading reading, JiffiesWidth width) {
+  static OptionalLong estimateTickNanosFromUptime(
+      JiffiesReader.Reading reading, JiffiesWidth width) {
     double seconds = reading.sampledAtNanos() / 1e9 - WRAP_SECONDS;
     if (width == JiffiesWidth.BITS_32 || Math.abs(seconds) < NEAR_WRAP_SECONDS) {
       return OptionalLong.empty();

@@ -167,7 +167,7 @@ public final class KernelTable {
    */
   public void stamped(RecentRow row, RecentEntry entry) {
     CachedRecentRow known = new CachedRecentRow(row, null, 0);
-    known.markRestoredWithoutOriginalTimestamp(entry);
+    known.markRestoredWithWriteTimeAsLastSeen(entry);
     rows.put(row.address(), known);
   }
 

@@ -109,7 +109,7 @@ public final class KernelTables {
 
   /** Reads the current version and parameters of the xt_recent kernel module. */
   public XtRecentModule module() {
-    return XtRecentModule.read(config.moduleDir());
+    return XtRecentModule.readFromSysfs(config.moduleDir());
   }
 
   /** Returns whether the configuration selects the table for replication. */

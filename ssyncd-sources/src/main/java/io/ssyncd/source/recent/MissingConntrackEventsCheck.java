@@ -64,7 +64,7 @@ final class MissingConntrackEventsCheck {
     } else if (newClientCount > 0) {
       firstClientNanos = clients == 0 ? nowNanos : firstClientNanos;
       clients = Math.min(MIN_CLIENTS, clients + newClientCount);
-      if (areEventsDisabled()) {
+      if (areConntrackEventsDisabledBySysctl()) {
         warnAboutMissingEvents("net.netfilter.nf_conntrack_events is 0");
       } else if (clients == MIN_CLIENTS && nowNanos - firstClientNanos >= MIN_DURATION_NANOS) {
         warnAboutMissingEvents(
@@ -84,7 +84,7 @@ final class MissingConntrackEventsCheck {
     }
   }
 
-  private boolean areEventsDisabled() {
+  private boolean areConntrackEventsDisabledBySysctl() {
     try {
       return Files.exists(eventsSysctl) && Files.readString(eventsSysctl).strip().equals("0");
     } catch (IOException e) {

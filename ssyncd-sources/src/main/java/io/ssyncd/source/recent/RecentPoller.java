@@ -107,7 +107,7 @@ final class RecentPoller implements Runnable {
   }
 
   /** Signals that any table may have changed. May be called from any thread. */
-  void requestEarlyScan() {
+  void requestScanAheadOfSchedule() {
     if (!earlyScanRequested) {
       earlyScanRequested = true;
       wake.release();
@@ -134,7 +134,7 @@ final class RecentPoller implements Runnable {
         if (wake.tryAcquire(nanosUntilNextPoll(System.nanoTime()), TimeUnit.NANOSECONDS)) {
           wake.drainPermits();
         }
-        pollAndHandleErrors();
+        pollTablesAndWarnOnUnexpectedError();
       }
     } catch (InterruptedException e) {
       log.warn("The thread that scans the xt_recent tables was interrupted and exits.");
@@ -159,7 +159,7 @@ final class RecentPoller implements Runnable {
    * Runs one polling round and catches runtime exceptions, so that a bug does not stop the ingest
    * of all tables.
    */
-  private void pollAndHandleErrors() throws InterruptedException {
+  private void pollTablesAndWarnOnUnexpectedError() throws InterruptedException {
     try {
       if (resyncWanted) {
         resyncWanted = false;
@@ -167,7 +167,7 @@ final class RecentPoller implements Runnable {
         reporter.resume();
       }
       if (!reporter.isDropped()) {
-        pollDueTables();
+        pollTablesThatAreDueForScan();
       }
       failed = false;
       health.clear(WarningCatalogue.RECENT_FAILURE.code());
@@ -183,7 +183,7 @@ final class RecentPoller implements Runnable {
     }
   }
 
-  private void pollDueTables() throws InterruptedException {
+  private void pollTablesThatAreDueForScan() throws InterruptedException {
     hasPolled = true;
     if (tableTracker.refreshTableListAndReturnWhetherChanged(System.nanoTime())) {
       scannedTables.retainAll(tableTracker.existingTables());
@@ -193,11 +193,11 @@ final class RecentPoller implements Runnable {
       health.retain(WarningCatalogue.TABLE_SLOW.code(), tableTracker.existingTables());
       health.retain(WarningCatalogue.TABLE_HITS.code(), tableTracker.existingTables());
     }
-    boolean unused = consumeEarlyScanRequest();
+    boolean unused = consumeRequestToScanAheadOfSchedule();
     for (String name : List.copyOf(tableTracker.existingTables())) {
       if (isTableScanDue(name)) {
         lastNestedScanNanos = System.nanoTime();
-        scanTable(tables.table(name), () -> scanDueSmallTablesExcept(name));
+        scanTable(tables.table(name), () -> scanOtherSmallTablesIfDue(name));
       }
     }
     if (earlyScanRequestedDuringScan) {
@@ -208,7 +208,7 @@ final class RecentPoller implements Runnable {
     newClients = 0;
     latestScanStats = schedule.pace();
     if (!reporter.isStandby()) {
-      expiry.deleteExpiredIfDue(scannedTables, System.nanoTime());
+      expiry.deleteExpiredEntriesAtMostOncePerSecond(scannedTables, System.nanoTime());
     }
     reporter.confirm();
     writeBackWanted |= tableTracker.hasNewTableAppearedSinceLastCall();
@@ -218,7 +218,7 @@ final class RecentPoller implements Runnable {
     }
   }
 
-  private boolean consumeEarlyScanRequest() {
+  private boolean consumeRequestToScanAheadOfSchedule() {
     boolean taken = earlyScanRequested;
     if (taken) {
       earlyScanRequested = false;
@@ -236,13 +236,13 @@ final class RecentPoller implements Runnable {
    * Scans the small tables that are due, between two chunks of another table's scan. A table with
    * 100,000 rows takes seconds to read, and must not delay the others.
    */
-  private void scanDueSmallTablesExcept(String currentTable) {
+  private void scanOtherSmallTablesIfDue(String currentTable) {
     long now = System.nanoTime();
     if (now - lastNestedScanNanos < PollSchedule.SHORTEST_NANOS) {
       return;
     }
     lastNestedScanNanos = now;
-    earlyScanRequestedDuringScan |= consumeEarlyScanRequest();
+    earlyScanRequestedDuringScan |= consumeRequestToScanAheadOfSchedule();
     long begin = ProcessorTime.nanos();
     for (String name : tableTracker.existingTables()) {
       if (!name.equals(currentTable) && schedule.isCheap(name) && isTableScanDue(name)) {
@@ -287,7 +287,7 @@ final class RecentPoller implements Runnable {
       boolean changed = publishChanges(table, reading, compare);
       schedule.read(name, System.nanoTime(), cost, changed);
       health.pause(name, schedule.pauseNanos(name));
-      reading.updateTooManyHitsWarning(health);
+      reading.updateWarningAboutUnreplicatedHits(health);
     } catch (NoSuchFileException e) {
       tableTracker.markTableListStale();
       schedule.skip(name, System.nanoTime());
@@ -335,7 +335,7 @@ final class RecentPoller implements Runnable {
       } else {
         changed = changes.publishChangesSinceLastScan();
       }
-      newClients += changes.newClientCount();
+      newClients += changes.countOfNewRowsCreatedByPackets();
       if (changes.hasJiffiesClockReading()) {
         health.clear(WarningCatalogue.JIFFIES_CLOCK.code());
       }

@@ -63,11 +63,11 @@ public final class RecentRow {
   }
 
   /**
-   * Returns whether the first {@code count} values of {@code otherTimestamps} equal this row's
-   * timestamps.
+   * Returns whether the first {@code otherTimestampCount} values of {@code otherTimestamps} equal
+   * this row's timestamps.
    */
-  boolean hasSameTimestamps(long[] otherTimestamps, int count) {
-    return Arrays.equals(stamps, 0, stamps.length, otherTimestamps, 0, count);
+  boolean hasSameTimestamps(long[] otherTimestamps, int otherTimestampCount) {
+    return Arrays.equals(stamps, 0, stamps.length, otherTimestamps, 0, otherTimestampCount);
   }
 
   @Override

@@ -7,8 +7,8 @@ import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.session.Feed;
 import io.ssyncd.source.polled.PollSchedule;
+import io.ssyncd.source.polled.PollerToStandbyIntakeAdapter;
 import io.ssyncd.source.polled.SourceHealth;
-import io.ssyncd.source.polled.StandbyIntakeAdapter;
 import io.ssyncd.source.polled.WriteBack;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -62,7 +62,7 @@ public final class RecentSource implements SessionSource {
   }
 
   @Override
-  public boolean canReportChangesOnFollower() {
+  public boolean canReportLocalChangesAsFollower() {
     return true;
   }
 
@@ -72,8 +72,9 @@ public final class RecentSource implements SessionSource {
    * describes only the polling done as leader.
    */
   @Override
-  public synchronized void startReportingChangesOnFollower(StandbyIntake intake, long sinceMs) {
-    Intake packets = new StandbyIntakeAdapter(intake, sinceMs, record -> true);
+  public synchronized void startReportingLocalChangesAsFollower(
+      StandbyIntake intake, long sinceMs) {
+    Intake packets = new PollerToStandbyIntakeAdapter(intake, sinceMs, record -> true);
     startPoller(
         new RecentPoller(tables, packets, new SourceHealth(), new WriteBack(), conntrackCheck),
         PollingMode.STANDBY);
@@ -84,7 +85,7 @@ public final class RecentSource implements SessionSource {
     standby = mode == PollingMode.STANDBY;
     poller = newPoller;
     Threads.startDaemon("recent-source", newPoller);
-    newFlows.start(newPoller::requestEarlyScan);
+    newFlows.start(newPoller::requestScanAheadOfSchedule);
   }
 
   @Override

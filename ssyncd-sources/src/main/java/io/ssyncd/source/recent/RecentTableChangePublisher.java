@@ -58,7 +58,7 @@ final class RecentTableChangePublisher {
   }
 
   /** Returns the number of previously unknown rows that packets created. */
-  int newClientCount() {
+  int countOfNewRowsCreatedByPackets() {
     return newClients;
   }
 
@@ -75,7 +75,8 @@ final class RecentTableChangePublisher {
   boolean publishDifferencesFromReplicatedState(boolean isFirstScan)
       throws IOException, InterruptedException {
     boolean changed = false;
-    List<CachedRecentRow> absent = scan.isComplete() ? scan.cachedRowsMissingFromScan() : List.of();
+    List<CachedRecentRow> absent =
+        scan.wereAllRowsParsed() ? scan.cachedRowsMissingFromScan() : List.of();
     for (RecentRow row : scan.changedRows()) {
       CachedRecentRow known = table.rows.get(row.address());
       boolean same = known != null && known.row.equals(row);
@@ -87,7 +88,7 @@ final class RecentTableChangePublisher {
       if (row.ttl() == 0 && replicatedRecord instanceof RecentEntry entry && !same) {
         // The row's IP TTL is 0, so the row was not created by a packet. An operator, or this
         // daemon before a restart, wrote it through /proc.
-        cacheRow(row).markRestoredWithoutOriginalTimestamp(entry);
+        cacheRow(row).markRestoredWithWriteTimeAsLastSeen(entry);
         continue;
       }
       RecentEntry entry = toEntry(known, row);
@@ -122,7 +123,7 @@ final class RecentTableChangePublisher {
             reporter.table().droppedAtMs(entry.key()).orElse(Long.MIN_VALUE),
             reporter.table().clearedOrPurgedAtMs(entry.key().scope()).orElse(Long.MIN_VALUE));
     return droppedMs != Long.MIN_VALUE
-        && entry.lastSeenMs() + getOrReadJiffiesClock().tickMs() + 1 < droppedMs;
+        && entry.lastSeenMs() + cachedJiffiesClockReading().tickMs() + 1 < droppedMs;
   }
 
   private boolean deleteOrForgetRowsMissingFromFirstScan(List<CachedRecentRow> missingRows) {
@@ -144,7 +145,8 @@ final class RecentTableChangePublisher {
    * @throws IOException if timestamps cannot be converted; the next scan finds the changes again
    */
   boolean publishChangesSinceLastScan() throws IOException, InterruptedException {
-    List<CachedRecentRow> absent = scan.isComplete() ? scan.cachedRowsMissingFromScan() : List.of();
+    List<CachedRecentRow> absent =
+        scan.wereAllRowsParsed() ? scan.cachedRowsMissingFromScan() : List.of();
     boolean changed = publishDeletionsOfRowsMissingFromKernel(absent);
     for (RecentRow row : scan.changedRows()) {
       CachedRecentRow known = table.rows.get(row.address());
@@ -169,7 +171,7 @@ final class RecentTableChangePublisher {
    * @throws IOException if timestamps cannot be converted
    */
   boolean publishRowsChangedByTrafficOnStandby() throws IOException, InterruptedException {
-    if (scan.isComplete() && !table.isTruth()) {
+    if (scan.wereAllRowsParsed() && !table.isTruth()) {
       scan.cachedRowsMissingFromScan().forEach(gone -> table.rows.remove(gone.row.address()));
     }
     boolean changed = false;
@@ -217,8 +219,8 @@ final class RecentTableChangePublisher {
   private RecentEntry toEntry(@Nullable CachedRecentRow cachedRow, RecentRow row)
       throws IOException, InterruptedException {
     return cachedRow == null
-        ? CachedRecentRow.toWallClockEntry(table.name(), row, getOrReadJiffiesClock())
-        : cachedRow.toEntry(table.name(), row, getOrReadJiffiesClock());
+        ? CachedRecentRow.toWallClockEntry(table.name(), row, cachedJiffiesClockReading())
+        : cachedRow.toEntry(table.name(), row, cachedJiffiesClockReading());
   }
 
   private CachedRecentRow cacheRow(RecentRow row) {
@@ -239,10 +241,10 @@ final class RecentTableChangePublisher {
    */
   private boolean isNewer(RecentEntry local, RecentEntry replicated)
       throws IOException, InterruptedException {
-    return local.lastSeenMs() > replicated.lastSeenMs() + getOrReadJiffiesClock().tickMs() + 1;
+    return local.lastSeenMs() > replicated.lastSeenMs() + cachedJiffiesClockReading().tickMs() + 1;
   }
 
-  private JiffiesMoment getOrReadJiffiesClock() throws IOException, InterruptedException {
+  private JiffiesMoment cachedJiffiesClockReading() throws IOException, InterruptedException {
     JiffiesMoment known = moment;
     if (known == null) {
       known = clock.moment();

@@ -181,25 +181,25 @@ public final class RecentTableParser {
   }
 
   private @org.jspecify.annotations.Nullable String parseTimestampsOrDescribeError(
-      int nextRingSlot, long lastSeen) {
+      int nextRingBufferWriteIndex, long lastSeen) {
     byte[] separator = SPACE;
     do {
       if (!cursor.consumeLiteral(separator) || !cursor.tryParseUnsignedDecimal()) {
         return "a timestamp is missing or is not a 64-bit number";
       }
-      if (!row.addTimestamp(cursor.value)) {
+      if (!row.tryAddTimestamp(cursor.value)) {
         return "the entry has more than " + (RowView.MAX_STAMPS - 1) + " timestamps";
       }
       separator = COMMA;
     } while (!cursor.isAtEnd());
-    if (nextRingSlot > row.stamps()) {
+    if (nextRingBufferWriteIndex > row.stamps()) {
       return "oldest_pkt is "
-          + nextRingSlot
+          + nextRingBufferWriteIndex
           + ", but the entry has only "
           + row.stamps()
           + " timestamps";
     }
-    row.sortTimestamps(nextRingSlot, lastSeen);
+    row.sortTimestamps(nextRingBufferWriteIndex, lastSeen);
     return null;
   }
 

@@ -72,7 +72,7 @@ final class RecentTableScan implements RowHandler {
   }
 
   /** Warns if an entry has more hits than can be replicated, and clears the warning otherwise. */
-  void updateTooManyHitsWarning(SourceHealth health) {
+  void updateWarningAboutUnreplicatedHits(SourceHealth health) {
     int most = RecentEntry.MAX_STAMPS;
     if (maxHits <= most) {
       health.clear(HITS, table.name());
@@ -91,7 +91,7 @@ final class RecentTableScan implements RowHandler {
   /**
    * Returns whether every row could be parsed. Only then does a missing row indicate a deletion.
    */
-  boolean isComplete() {
+  boolean wereAllRowsParsed() {
     return malformed == 0;
   }
 

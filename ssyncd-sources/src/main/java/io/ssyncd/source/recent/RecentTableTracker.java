@@ -93,7 +93,7 @@ final class RecentTableTracker {
       return names;
     } catch (IOException e) {
       health.connected(false);
-      if (areAllTablesStoredOutsideXtRecent()) {
+      if (areAllReplicatedTablesStoredElsewhere()) {
         health.clear(WarningCatalogue.XT_RECENT_MISSING.code());
         return List.of();
       }
@@ -110,7 +110,7 @@ final class RecentTableTracker {
    * Returns whether this host stores the entries of all replicated xt_recent tables elsewhere, such
    * as in nftables maps.
    */
-  private boolean areAllTablesStoredOutsideXtRecent() {
+  private boolean areAllReplicatedTablesStoredElsewhere() {
     List<String> held =
         reporter.table().counts().keySet().stream()
             .filter(scope -> scope.kind() == Kind.RECENT)

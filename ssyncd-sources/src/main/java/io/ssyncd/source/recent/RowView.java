@@ -73,7 +73,7 @@ public final class RowView {
    * Appends a timestamp in the order in which the kernel printed it. Returns false if the row has
    * too many timestamps.
    */
-  boolean addTimestamp(long timestamp) {
+  boolean tryAddTimestamp(long timestamp) {
     if (count == MAX_STAMPS - 1) {
       return false;
     }
@@ -91,14 +91,14 @@ public final class RowView {
    * <p>The kernel keeps the timestamps in a ring buffer. When a buffer of the maximum size has just
    * wrapped around, the kernel prints the newest timestamp only in the {@code last_seen} field.
    *
-   * @param nextRingSlot the ring buffer slot that the kernel writes next
+   * @param nextRingBufferWriteIndex the ring buffer slot that the kernel writes next
    * @param lastSeen the row's {@code last_seen} field
    */
-  void sortTimestamps(int nextRingSlot, long lastSeen) {
+  void sortTimestamps(int nextRingBufferWriteIndex, long lastSeen) {
     if (stamps.length <= ring.length) {
       stamps = new long[ring.length + 1];
     }
-    int start = nextRingSlot < count ? nextRingSlot : 0;
+    int start = nextRingBufferWriteIndex < count ? nextRingBufferWriteIndex : 0;
     System.arraycopy(ring, start, stamps, 0, count - start);
     System.arraycopy(ring, 0, stamps, count - start, start);
     insertionSortTimestamps();

@@ -38,7 +38,7 @@ final class ScratchTableJiffiesReader implements JiffiesReader {
     try (TableFiles.Commands commands = files.open(table)) {
       commands.write(ByteBuffer.wrap(ADD));
     }
-    ProbeEntryTimestampFinder lastSeen = new ProbeEntryTimestampFinder();
+    TestEntryJiffiesFinder lastSeen = new TestEntryJiffiesFinder();
     RecentTableParser parser = new RecentTableParser(table, width, lastSeen);
     files.read(table, parser::feed);
     parser.end();
@@ -56,7 +56,7 @@ final class ScratchTableJiffiesReader implements JiffiesReader {
     return new Reading(after, jiffies);
   }
 
-  private static final class ProbeEntryTimestampFinder implements RowHandler {
+  private static final class TestEntryJiffiesFinder implements RowHandler {
     @Nullable Long jiffies;
 
     @Override

@@ -32,7 +32,7 @@ public record XtRecentModule(
   /**
    * Reads the module's information from {@code directory}, normally {@code /sys/module/xt_recent}.
    */
-  static XtRecentModule read(Path directory) {
+  static XtRecentModule readFromSysfs(Path directory) {
     OptionalInt stamps = readInt(directory.resolve("parameters/ip_pkt_list_tot"));
     return new XtRecentModule(
         readText(directory.resolve("version")),

@@ -74,7 +74,7 @@ class LegacyFrameImporterTest {
 
   private void advanceTime(Duration time) throws ImportOverException {
     now.addAndGet(time.toMillis());
-    importer.applyDueDeletions();
+    importer.applyDeletionsWhoseDelayElapsed();
   }
 
   /** Translates positional IDs to labels (stable IDs) for service 0 only. */
@@ -160,7 +160,8 @@ class LegacyFrameImporterTest {
     assertThat(sessions()).isEqualTo(2);
     assertThat(http().removed()).isEqualTo(1);
     assertThat(http().kept()).isEqualTo(1);
-    assertThat(importer.importedKeys().countsByScope()).containsEntry(Scope.farm("f1"), 2);
+    assertThat(importer.importedKeys().keyCountsPerFarmOrTable())
+        .containsEntry(Scope.farm("f1"), 2);
   }
 
   @Test
@@ -205,7 +206,8 @@ class LegacyFrameImporterTest {
     importer.onDisconnected();
     importer.onConnected();
     receiveSession(0, "a", T0);
-    assertThat(importer.importedKeys().countsByScope()).containsEntry(Scope.farm("f1"), 2);
+    assertThat(importer.importedKeys().keyCountsPerFarmOrTable())
+        .containsEntry(Scope.farm("f1"), 2);
     assertThat(importer.importedKeys().countKeysNotResentSinceConnection(2)).isEqualTo(1);
     assertThat(http().added()).isEqualTo(2);
     assertThat(http().unchanged()).isEqualTo(1);

@@ -34,7 +34,7 @@ class LoadedPoundConfigTrackerTest {
   private PoundFarm read() throws Exception {
     LoadedPoundConfigTracker read = new LoadedPoundConfigTracker(Optional.empty());
     PoundFarm now = PoundFarm.read(cfg, FARM);
-    read.onFileRead(now);
+    read.onPoundConfigRead(now);
     return read.configLoadedBy(pound);
   }
 
@@ -57,7 +57,7 @@ class LoadedPoundConfigTrackerTest {
       Files.deleteIfExists(link);
       Files.createSymbolicLink(link, Path.of("v1"));
     } while (!ctimeOf(link).isAfter(ctimeOf(moved)));
-    assertThat(PoundFarm.read(link.resolve("shop.cfg"), FARM).configChangeTime())
+    assertThat(PoundFarm.read(link.resolve("shop.cfg"), FARM).configFilesLastChangedAt())
         .isEqualTo(ctimeOf(link));
   }
 
@@ -78,9 +78,9 @@ class LoadedPoundConfigTrackerTest {
       long pid = monitor.children().findFirst().orElseThrow().pid();
       PeerProcess worker = PeerProcess.findRunning(pid).orElseThrow();
       PoundFarm farm = PoundFarm.read(cfg, FARM);
-      long changedMs = farm.configChangeTime().toEpochMilli();
+      long changedMs = farm.configFilesLastChangedAt().toEpochMilli();
       LoadedPoundConfigTracker read = new LoadedPoundConfigTracker(Optional.empty());
-      read.onFileRead(farm);
+      read.onPoundConfigRead(farm);
 
       assertThat(read.configLoadedBy(new Peer(worker, 0, changedMs - 50))).isNull();
       assertThat(read.configLoadedBy(new Peer(worker, 0, changedMs))).isSameAs(farm);

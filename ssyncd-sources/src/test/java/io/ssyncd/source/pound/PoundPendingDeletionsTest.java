@@ -33,14 +33,14 @@ class PoundPendingDeletionsTest {
   @Test
   void submittedDeletionStaysPendingUntilCommitted() {
     held.addUnlessFull(key(0, "a"), 0L, 1000);
-    held.markDeletionSubmitted(key(0, "a"));
+    held.markDeletionSubmittedToCluster(key(0, "a"));
     assertThat(held.keysDueForDeletion(1000)).isEmpty();
     assertThat(held.unsubmittedDeletionCount(Mirror.ServiceId.of(key(0, "a")))).isZero();
     assertThat(held.submittedButUncommittedKeys()).containsExactly(key(0, "a"));
     held.markSubmittedDeletionsForRetry();
     assertThat(held.keysDueForDeletion(1000)).containsExactly(key(0, "a"));
-    held.markDeletionSubmitted(key(0, "a"));
-    held.markCommitted(key(0, "a"));
+    held.markDeletionSubmittedToCluster(key(0, "a"));
+    held.forgetCommittedDeletion(key(0, "a"));
     assertThat(held.size()).isZero();
   }
 
@@ -59,7 +59,7 @@ class PoundPendingDeletionsTest {
   void discardsOnlyUnsubmittedDeletionsOfTheGivenService() {
     held.addUnlessFull(key(0, "a"), 0L, 1);
     held.addUnlessFull(key(0, "told"), 1L, 1);
-    held.markDeletionSubmitted(key(0, "told"));
+    held.markDeletionSubmittedToCluster(key(0, "told"));
     held.addUnlessFull(key(1, "b"), 0L, 1);
     Mirror.ServiceId service = Mirror.ServiceId.of(key(0, "a"));
     assertThat(held.backendsOfDeletedSessions(service)).containsExactly(0L, 1L);
@@ -68,14 +68,14 @@ class PoundPendingDeletionsTest {
     assertThat(held.unsubmittedDeletionCount(service)).isZero();
     assertThat(held.backendsOfDeletedSessions(service)).isEmpty();
     assertThat(held.keysDueForDeletion(1)).containsExactly(key(1, "b"));
-    assertThat(held.contains(key(0, "told"))).isTrue();
+    assertThat(held.hasUncommittedDeletion(key(0, "told"))).isTrue();
   }
 
   @Test
   void cancelledDeletionNeverBecomesDue() {
     held.addUnlessFull(key(0, "a"), 0L, 1);
-    held.cancel(key(0, "a"));
-    held.cancel(key(0, "never-deleted"));
+    held.cancelDeletionIfPending(key(0, "a"));
+    held.cancelDeletionIfPending(key(0, "never-deleted"));
     assertThat(held.cancelledDeletionCount()).isEqualTo(1);
     assertThat(held.keysDueForDeletion(1)).isEmpty();
     assertThat(held.unsubmittedDeletionCount(Mirror.ServiceId.of(key(0, "a")))).isZero();

@@ -10,7 +10,7 @@ class PoundReconnectRateLimiterTest {
   private final PoundReconnectRateLimiter limit = new PoundReconnectRateLimiter();
 
   private boolean tryAcquireAt(int second) {
-    return limit.tryAcquire(TimeUnit.SECONDS.toNanos(second));
+    return limit.tryAcquireReconnectPermit(TimeUnit.SECONDS.toNanos(second));
   }
 
   @Test

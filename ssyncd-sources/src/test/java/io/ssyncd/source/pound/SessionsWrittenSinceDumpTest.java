@@ -30,7 +30,7 @@ class SessionsWrittenSinceDumpTest {
   void forgetsExpiredSessionsEvenIfPoundSendsNoDump() {
     reported.put(session(-1, 0), 1);
     for (nowMs = 0; nowMs < 100_000; nowMs++) {
-      sent.add(List.of(session(nowMs, nowMs)));
+      sent.addSessionsBeforeSending(List.of(session(nowMs, nowMs)));
       sent.removeExpiredSessionsIfDue();
     }
 
@@ -41,11 +41,11 @@ class SessionsWrittenSinceDumpTest {
 
   @Test
   void removeIfKeepsASessionThatIsUpdatedConcurrently() {
-    sent.add(List.of(session(1, 1_000)));
+    sent.addSessionsBeforeSending(List.of(session(1, 1_000)));
 
     sent.removeIf(
         old -> {
-          sent.add(List.of(session(1, 2_000)));
+          sent.addSessionsBeforeSending(List.of(session(1, 2_000)));
           return true;
         });
 

@@ -171,7 +171,7 @@ class ConntrackEventsTest {
   void newClientIsReportedBeforeTheNextScheduledPoll() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
     InMemoryIntake intake = new InMemoryIntake();
-    try (ClientNetwork network = ClientNetwork.of(2)) {
+    try (ClientNetwork network = ClientNetwork.createWithClients(2)) {
       network.balancerNamespace().createRecentTable("T", false);
       RecentSource source =
           new RecentSource(

@@ -107,9 +107,10 @@ class JiffiesClockTest {
     long jiffies = (1L << 32) - 300L * hz + 5000L * hz + 25;
     JiffiesReader.Reading reading = new JiffiesReader.Reading(5_000_000_000_000L, jiffies);
 
-    assertThat(JiffyLengthEstimator.estimateFromUptime(reading, JiffiesWidth.BITS_64))
+    assertThat(JiffyLengthEstimator.estimateTickNanosFromUptime(reading, JiffiesWidth.BITS_64))
         .hasValue(1_000_000_000L / hz);
-    assertThat(JiffyLengthEstimator.estimateFromUptime(reading, JiffiesWidth.BITS_32)).isEmpty();
+    assertThat(JiffyLengthEstimator.estimateTickNanosFromUptime(reading, JiffiesWidth.BITS_32))
+        .isEmpty();
   }
 
   @Test

@@ -348,7 +348,7 @@ class RecentSourceTest extends RecentSourceFixture {
       files.set(
           "T", ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
       int pieces = files.chunksDelivered();
-      poller.requestEarlyScan();
+      poller.requestScanAheadOfSchedule();
       await().until(() -> files.chunksDelivered() > pieces + 30);
       assertThat(replicatedEntry(B)).isNull();
       files.makeReadEndless(null);
@@ -363,7 +363,7 @@ class RecentSourceTest extends RecentSourceFixture {
 
   private static boolean requestScanUnlessDone(RecentPoller poller, boolean enough) {
     if (!enough) {
-      poller.requestEarlyScan();
+      poller.requestScanAheadOfSchedule();
     }
     return enough;
   }

@@ -31,8 +31,8 @@ final class Balancer implements AutoCloseable {
   private boolean keepalivedRuns;
 
   /**
-   * Prepares the balancer and starts its Pound. {@link #boot} loads the firewall rules and starts
-   * keepalived and ssyncd.
+   * Prepares the balancer and starts its Pound. {@link #setUpNetworkAndStartServices} loads the
+   * firewall rules and starts keepalived and ssyncd.
    *
    * @param number the balancer's number, starting at 1
    */
@@ -48,12 +48,14 @@ final class Balancer implements AutoCloseable {
     this.name = "lb" + number;
     this.address = host.address();
     this.directory = Files.createDirectories(clusterDirectory.resolve(name));
-    Files.writeString(directory.resolve("farm.nft"), MishapFarms.nftRules(setup.distribution()));
+    Files.writeString(
+        directory.resolve("farm.nft"),
+        MishapFarms.loadExampleNftRulesWithTestAddresses(setup.distribution()));
     Files.writeString(directory.resolve("farm.iptables"), MishapFarms.iptablesRules());
     this.daemon = new BalancerDaemon(setup, host, name, directory);
     this.keepalived =
         new KeepalivedProcess(namespace, directory.resolve("keepalived"))
-            .configure(
+            .writeConfigFile(
                 KeepalivedConfig.installScriptsAndBuildKeepalivedConf(
                     setup.distribution(),
                     setup.promotionGateMode(),
@@ -69,7 +71,7 @@ final class Balancer implements AutoCloseable {
     this.dataDisk = new TmpfsDisk(directory.resolve("disk"), DATA_BYTES);
   }
 
-  String address() {
+  String ipAddress() {
     return address;
   }
 
@@ -206,7 +208,7 @@ final class Balancer implements AutoCloseable {
    * Loads the firewall rules and starts each of Pound, keepalived and ssyncd that is not running.
    * Does not wait for ssyncd to become ready.
    */
-  void boot() throws IOException, InterruptedException {
+  void setUpNetworkAndStartServices() throws IOException, InterruptedException {
     setLinkUp(true);
     setIpForwarding(true);
     loadNftRules();

@@ -44,7 +44,7 @@ final class BalancerDaemon {
    */
   void writeConfigFile(String configOverrides) throws IOException {
     Files.writeString(
-        config(),
+        configFile(),
         """
         ssyncd {
           node = NODE
@@ -84,7 +84,7 @@ final class BalancerDaemon {
             .replace("HOME", directory.toString()));
   }
 
-  private Path config() {
+  private Path configFile() {
     return directory.resolve("ssyncd.conf");
   }
 
@@ -112,7 +112,7 @@ final class BalancerDaemon {
           DaemonProcess.start(
               setup.distribution(),
               host.commandPrefix(),
-              config(),
+              configFile(),
               Map.of(),
               directory.resolve("ssyncd.log"));
       process().ifPresent(alias::startStandInProcessForKeepalived);

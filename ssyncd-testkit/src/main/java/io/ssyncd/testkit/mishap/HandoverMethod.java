@@ -23,7 +23,7 @@ enum HandoverMethod {
    * @param standby the member that requests leadership if the method is {@link #SWITCH}
    * @return why the command failed; empty if it succeeded
    */
-  Optional<String> startHandover(Balancer leader, Balancer standby)
+  Optional<String> startHandoverAndReturnError(Balancer leader, Balancer standby)
       throws IOException, InterruptedException {
     return switch (this) {
       case SWITCH -> standby.daemon().runControlCommandAndReturnError("switch", "master");
@@ -47,7 +47,7 @@ enum HandoverMethod {
   void returnFormerLeaderToService(Balancer leader) throws IOException, InterruptedException {
     switch (this) {
       case DRAIN -> leader.daemon().restart();
-      case CRASH -> leader.boot();
+      case CRASH -> leader.setUpNetworkAndStartServices();
       case MAINTENANCE -> {
         Optional<String> failure =
             leader.daemon().runControlCommandAndReturnError("maintenance", "off");

@@ -57,18 +57,18 @@ final class MishapCatalog {
         // "nft flush table" deletes the table's rules but keeps its maps.
         persistentFault(
             "nft-rules-deleted",
-            target -> flushNftObjectIfFarmTableExists(target, "table inet shop"),
+            target -> runNftFlushIfFarmTableExists(target, "table inet shop"),
             loadNft),
         selfHealingFault(
             "nft-map-flushed",
-            target -> flushNftObjectIfFarmTableExists(target, "map inet shop clients4")),
+            target -> runNftFlushIfFarmTableExists(target, "map inet shop clients4")),
         persistentFault(
             "nft-backends-flushed",
-            target -> flushNftObjectIfFarmTableExists(target, "set inet shop backends"),
+            target -> runNftFlushIfFarmTableExists(target, "set inet shop backends"),
             loadNft),
         persistentFault(
             "nft-masquerade-deleted",
-            target -> flushNftObjectIfFarmTableExists(target, "chain inet shop answers"),
+            target -> runNftFlushIfFarmTableExists(target, "chain inet shop answers"),
             loadNft),
         selfHealingFault("nft-rules-reloaded", loadNft),
         selfHealingFault(
@@ -105,14 +105,15 @@ final class MishapCatalog {
             target -> target.balancer().setIpForwarding(true)));
   }
 
-  private static void flushNftObjectIfFarmTableExists(
+  private static void runNftFlushIfFarmTableExists(
       Mishap.Target target, String nftObjectTypeAndName) throws IOException, InterruptedException {
     target.runShell(
         "if nft list tables | grep -q shop; then nft flush " + nftObjectTypeAndName + "; fi");
   }
 
   private static List<Mishap> createPoundFaults() {
-    Mishap.FaultAction restoreConfig = target -> target.pound().configure(MishapFarms.poundFarm());
+    Mishap.FaultAction restoreConfig =
+        target -> target.pound().writeConfigFile(MishapFarms.poundFarm());
     List<String> fewer = MishapFarms.BACKENDS.subList(1, MishapFarms.BACKENDS.size());
     List<String> reordered = new ArrayList<>(MishapFarms.BACKENDS);
     Collections.reverse(reordered);
@@ -136,7 +137,7 @@ final class MishapCatalog {
         selfHealingFault("pound-cfg-touched", restoreConfig),
         persistentFault(
             "pound-cfg-edited",
-            target -> target.pound().configure(MishapFarms.poundFarm(fewer)),
+            target -> target.pound().writeConfigFile(MishapFarms.poundFarm(fewer)),
             restoreConfig),
         persistentFault(
             "pound-backend-removed", target -> restartPound(target, fewer), restoreConfig),
@@ -156,7 +157,7 @@ final class MishapCatalog {
 
   private static void restartPound(Mishap.Target target, List<String> backendAddresses)
       throws IOException, InterruptedException {
-    target.pound().configure(MishapFarms.poundFarm(backendAddresses));
+    target.pound().writeConfigFile(MishapFarms.poundFarm(backendAddresses));
     target.pound().restart();
   }
 
@@ -251,12 +252,13 @@ final class MishapCatalog {
         createPacketDropFault("port-blocked-in", target -> "INPUT -p tcp --dport " + Host.PORT),
         createPacketDropFault("port-blocked-out", target -> "OUTPUT -p tcp --dport " + Host.PORT),
         createPacketDropFault("vrrp-blocked", target -> "INPUT -p 112"),
-        createPacketDropFault("link-cut-one-way", target -> "INPUT -s " + target.peer().address()),
+        createPacketDropFault(
+            "link-cut-one-way", target -> "INPUT -s " + target.peer().ipAddress()),
         persistentFault(
             "link-cut",
             target -> {
-              addDropRule(target, "INPUT -s " + target.peer().address());
-              addDropRule(target, "OUTPUT -d " + target.peer().address());
+              addDropRule(target, "INPUT -s " + target.peer().ipAddress());
+              addDropRule(target, "OUTPUT -d " + target.peer().ipAddress());
             },
             MishapCatalog::removeDropRules),
         persistentFault(
@@ -289,7 +291,7 @@ final class MishapCatalog {
     return List.of(
         persistentFault(
             "track-directory-full",
-            target -> target.balancer().runDirectoryTmpfs().fill(),
+            target -> target.balancer().runDirectoryTmpfs().useUpAllFreeSpace(),
             target -> target.balancer().runDirectoryTmpfs().restoreFreeSpace()),
         selfHealingFault(
             "track-file-deleted",
@@ -298,17 +300,17 @@ final class MishapCatalog {
                     target.balancer().runDirectoryTmpfs().path().resolve("ready"))),
         persistentFault(
             "data-disk-full",
-            target -> target.balancer().dataDisk().fill(),
+            target -> target.balancer().dataDisk().useUpAllFreeSpace(),
             target -> target.balancer().dataDisk().restoreFreeSpace()),
         persistentFault(
             "power-off",
             target -> target.balancer().simulatePowerLoss(),
-            target -> target.balancer().boot()),
+            target -> target.balancer().setUpNetworkAndStartServices()),
         selfHealingFault(
             "reboot",
             target -> {
               target.balancer().simulatePowerLoss();
-              target.balancer().boot();
+              target.balancer().setUpNetworkAndStartServices();
             }));
   }
 

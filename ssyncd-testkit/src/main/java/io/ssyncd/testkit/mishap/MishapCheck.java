@@ -48,9 +48,10 @@ final class MishapCheck {
     this.ciMode = ciMode;
   }
 
-  void run(Scenario scenario, MishapTestbed testbed, Round round)
+  void injectFaultsAndCheckOutcome(
+      Scenario scenario, MishapTestbed testbed, FaultInjectionRoundReport round)
       throws IOException, InterruptedException {
-    List<Balancer> roles = testbed.leaderThenStandbys();
+    List<Balancer> roles = testbed.fetchBalancersWithLeaderFirst();
     round.addNote("leader " + roles.get(0));
     MishapClientTraffic traffic = testbed.traffic();
     traffic.startCreatingTemporaryClients(NEW_CLIENTS_PER_SECOND);
@@ -65,18 +66,18 @@ final class MishapCheck {
     traffic.stopCreatingTemporaryClients();
 
     if (killed.isPresent()) {
-      killed.get().boot();
+      killed.get().setUpNetworkAndStartServices();
     }
     for (int i = scenario.steps().size() - 1; i >= 0; i--) {
       Scenario.Step step = scenario.steps().get(i);
       step.mishap().undo().run(resolveFaultTarget(step, testbed, roles, round));
     }
-    checkRecovery(testbed, round);
+    checkClusterBecomesHealthyAgain(testbed, round);
     List<MishapClientTraffic.BackendChange> moved =
         traffic.findBackendChanges(
             move ->
                 move.longLivedClient()
-                    && move.previousBackendAssignedNanos() - round.startNanos() < 0);
+                    && move.previousBackendAssignedNanos() - round.startedAtNanos() < 0);
     movedClients += moved.size();
     round.addNote(
         "established clients moved in the whole round: "
@@ -93,7 +94,7 @@ final class MishapCheck {
   private static void awaitAllMembersUnhealthyOrRecovery(Scenario scenario, MishapTestbed testbed)
       throws IOException, InterruptedException {
     Wait.Condition anyHealthy =
-        () -> testbed.fetchAllStatuses().stream().anyMatch(Status::isHealthy);
+        () -> testbed.fetchAllStatuses().stream().anyMatch(Status::reportsHealthy);
     Wait.Condition recovered =
         () ->
             !scenario.hasPersistentFault()
@@ -108,7 +109,10 @@ final class MishapCheck {
   }
 
   private static Mishap.Target resolveFaultTarget(
-      Scenario.Step step, MishapTestbed testbed, List<Balancer> leaderThenStandbys, Round round) {
+      Scenario.Step step,
+      MishapTestbed testbed,
+      List<Balancer> leaderThenStandbys,
+      FaultInjectionRoundReport round) {
     return new Mishap.Target(
         testbed,
         leaderThenStandbys.get(step.balancerIndex()),
@@ -123,14 +127,15 @@ final class MishapCheck {
    * @return the balancer that was powered off, if any
    */
   private Optional<Balancer> forceFailoverIfAnyMemberReportsHealthy(
-      MishapTestbed testbed, Round round) throws IOException, InterruptedException {
+      MishapTestbed testbed, FaultInjectionRoundReport round)
+      throws IOException, InterruptedException {
     List<CompletableFuture<Status>> responses = testbed.requestStatuses();
     Optional<Status> healthy = awaitFirstHealthyStatus(responses);
     Optional<Balancer> killed = Optional.empty();
     if (healthy.isPresent()) {
       Optional<String> failure = testbed.traffic().probeClientsAndReturnFirstError();
       if (failure.isPresent()) {
-        round.fail(
+        round.recordFailure(
             "%s exited 0, but clients were not served (%s)."
                 .formatted(healthy.get().balancer(), failure.get()));
       } else {
@@ -160,7 +165,7 @@ final class MishapCheck {
             .map(
                 response ->
                     response.thenApply(
-                        status -> status.isHealthy() && first.complete(Optional.of(status))))
+                        status -> status.reportsHealthy() && first.complete(Optional.of(status))))
             .toArray(CompletableFuture<?>[]::new);
     CompletableFuture<Void> unused =
         CompletableFuture.allOf(seen)
@@ -168,7 +173,8 @@ final class MishapCheck {
     return first.join();
   }
 
-  private void checkFailover(MishapTestbed testbed, Round round, Balancer leader)
+  private void checkFailover(
+      MishapTestbed testbed, FaultInjectionRoundReport round, Balancer leader)
       throws IOException, InterruptedException {
     MishapClientTraffic traffic = testbed.traffic();
     traffic.interruptionTracker().reset();
@@ -186,7 +192,7 @@ final class MishapCheck {
     Optional<String> failure =
         tookOver ? Optional.empty() : traffic.probeClientsAndReturnFirstError();
     Duration interruption = traffic.interruptionTracker().longestInterruption();
-    long establishedBy = ciMode ? round.startNanos() : killedAt - ESTABLISHED_AFTER.toNanos();
+    long establishedBy = ciMode ? round.startedAtNanos() : killedAt - ESTABLISHED_AFTER.toNanos();
     List<MishapClientTraffic.BackendChange> moved =
         traffic.findBackendChanges(
             move ->
@@ -199,17 +205,18 @@ final class MishapCheck {
         "killed %s at %s, interruption %s%s"
             .formatted(
                 leader,
-                Wait.formatSeconds(Duration.ofNanos(killedAt - round.startNanos())),
+                Wait.formatSeconds(Duration.ofNanos(killedAt - round.startedAtNanos())),
                 Wait.formatSeconds(interruption),
                 tookOver ? "" : ", no leader took over"));
     if (failure.isPresent()) {
-      round.fail("Clients were not served after the leader was killed (" + failure.get() + ").");
+      round.recordFailure(
+          "Clients were not served after the leader was killed (" + failure.get() + ").");
     } else if (!ciMode && interruption.compareTo(MAX_INTERRUPTION) > 0) {
-      round.fail(
+      round.recordFailure(
           "Killing the leader interrupted service for " + Wait.formatSeconds(interruption) + ".");
     }
     if (!moved.isEmpty()) {
-      round.fail(
+      round.recordFailure(
           "Killing the leader moved established clients: "
               + MishapClientTraffic.formatBackendChangeCounts(moved)
               + ".");
@@ -217,11 +224,12 @@ final class MishapCheck {
     round.recordStatuses("after the failover", testbed.fetchAllStatuses());
   }
 
-  private void checkRecovery(MishapTestbed testbed, Round round)
+  private void checkClusterBecomesHealthyAgain(
+      MishapTestbed testbed, FaultInjectionRoundReport round)
       throws IOException, InterruptedException {
     Optional<Duration> time =
         new SimulatedOperator(testbed)
-            .awaitRecovery(ciMode ? CONDITION_LIMIT : RECOVERY_LIMIT, round);
+            .applyRemediesUntilClusterRecovers(ciMode ? CONDITION_LIMIT : RECOVERY_LIMIT, round);
     longestRecovery = Collections.max(List.of(longestRecovery, time.orElse(Duration.ZERO)));
   }
 

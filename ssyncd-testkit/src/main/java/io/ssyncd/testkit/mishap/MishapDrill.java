@@ -59,7 +59,7 @@ public final class MishapDrill {
     TestRoundPlan plan =
         switch (options.mode()) {
           case HANDOVERS -> planHandoverRounds(options);
-          case QUIET -> planFalseAlarmRound(options);
+          case QUIET -> planRoundThatChecksForFalseAlarms(options);
           default -> planFaultInjectionRounds(options);
         };
     boolean realPound = !System.getenv().getOrDefault(PoundProcess.REAL_POUND, "").isBlank();
@@ -106,7 +106,7 @@ public final class MishapDrill {
       return Optional.of("Network namespaces need root.");
     }
     return PROGRAMS.stream()
-        .filter(program -> ExternalCommand.find(program).isEmpty())
+        .filter(program -> ExternalCommand.findExecutable(program).isEmpty())
         .map(program -> "The program " + program + " is not installed.")
         .findFirst()
         .or(() -> realPound ? RealPound.unavailableReason() : Optional.empty());
@@ -130,15 +130,15 @@ public final class MishapDrill {
   }
 
   private static TestRoundPlan planFaultInjectionRounds(Options options) {
-    List<Scenario> scenarios = options.scenarios();
+    List<Scenario> scenarios = options.createScenarioForEachRound();
     boolean ciMode = options.mode() == Options.TestMode.CI;
     MishapCheck check = new MishapCheck(ciMode);
     return rounds -> {
       for (Scenario scenario : scenarios) {
-        rounds.run(
+        rounds.runRoundAndPrintResult(
             scenario.toString(),
             "%s--seed %d --only %s".formatted(ciMode ? "ci " : "", options.seed(), scenario),
-            (testbed, round) -> check.run(scenario, testbed, round));
+            (testbed, round) -> check.injectFaultsAndCheckOutcome(scenario, testbed, round));
       }
       System.out.println(check.summary());
     };
@@ -150,12 +150,12 @@ public final class MishapDrill {
     return rounds -> {
       List<String> summaries = new ArrayList<>();
       for (HandoverMethod handover : handovers) {
-        HandoverCheck check = new HandoverCheck(handover);
+        HandoverClientImpactCheck check = new HandoverClientImpactCheck(handover);
         for (int i = 0; i < options.rounds(); i++) {
-          rounds.run(
+          rounds.runRoundAndPrintResult(
               handover.toString(),
               "handovers --seed %d --only %s".formatted(options.seed(), handover),
-              (testbed, round) -> check.run(random, testbed, round));
+              (testbed, round) -> check.performHandoverAndCheckOutcome(random, testbed, round));
         }
         summaries.add(check.summary());
       }
@@ -163,9 +163,9 @@ public final class MishapDrill {
     };
   }
 
-  private static TestRoundPlan planFalseAlarmRound(Options options) {
+  private static TestRoundPlan planRoundThatChecksForFalseAlarms(Options options) {
     return rounds ->
-        rounds.run(
+        rounds.runRoundAndPrintResult(
             "quiet",
             "quiet --minutes %d --rate %d --write-cost %s"
                 .formatted(
@@ -173,7 +173,7 @@ public final class MishapDrill {
                     options.sessionsPerSecond(),
                     options.writeCost().name().toLowerCase(Locale.ROOT)),
             (testbed, round) ->
-                FalseStatusAlarmCheck.run(
+                HealthyStatusUnderLoadCheck.countFalseAlarmsUnderLoad(
                     Duration.ofMinutes(options.minutes()),
                     options.sessionsPerSecond(),
                     testbed,

@@ -15,7 +15,8 @@ final class MishapRoundRunner implements AutoCloseable {
    * healthy.
    */
   interface RoundAction {
-    void run(MishapTestbed testbed, Round round) throws IOException, InterruptedException;
+    void run(MishapTestbed testbed, FaultInjectionRoundReport round)
+        throws IOException, InterruptedException;
   }
 
   private static final int START_ATTEMPTS = 2;
@@ -37,26 +38,27 @@ final class MishapRoundRunner implements AutoCloseable {
    * @param replayArguments the command-line arguments that repeat this round
    * @throws IOException if two new clusters in a row do not become healthy
    */
-  void run(String title, String replayArguments, RoundAction body)
+  void runRoundAndPrintResult(String title, String replayArguments, RoundAction body)
       throws IOException, InterruptedException {
     MishapTestbed testbed = ensureHealthyTestbed();
-    Round round = new Round("round " + ++count + " " + title);
+    FaultInjectionRoundReport round =
+        new FaultInjectionRoundReport("round " + ++count + " " + title);
     try {
       body.run(testbed, round);
-      if (!round.needsNewCluster()) {
+      if (!round.isNewClusterNeededForNextRound()) {
         testbed.discardTemporaryClientsAndXtRecentEntries();
       }
     } catch (IOException | RuntimeException | AssertionError e) {
       round.recordStatuses("after the error", testbed.fetchAllStatuses());
       round.failAndRequestNewCluster("The round could not be completed: " + e);
     }
-    round.print(
+    round.printResult(
         testbed,
         "Replay: scripts/mishap-drill " + replayArguments + " --gate " + setup.promotionGateMode());
     if (round.failed()) {
       failures.add(round.summary());
     }
-    if (round.needsNewCluster()) {
+    if (round.isNewClusterNeededForNextRound()) {
       close();
     }
   }

@@ -64,7 +64,7 @@ final class MishapTestbed implements AutoCloseable {
     this.directory = directory;
     this.resources = resources;
     resources.push(polls::shutdownNow);
-    BalancerNetwork network = BalancerNetwork.of(BALANCERS + 2);
+    BalancerNetwork network = BalancerNetwork.createWithBalancers(BALANCERS + 2);
     resources.push(network);
     clientHost = network.namespaces().get(BALANCERS);
     configureRoutesAndAddresses(network);
@@ -124,19 +124,20 @@ final class MishapTestbed implements AutoCloseable {
    */
   void start() throws IOException, InterruptedException {
     for (Balancer balancer : balancers) {
-      balancer.boot();
+      balancer.setUpNetworkAndStartServices();
     }
     boolean serving =
         Wait.until(
             START_LIMIT,
             () -> {
               List<Status> statuses = fetchAllStatuses();
-              return statuses.stream().allMatch(Status::isHealthy)
+              return statuses.stream().allMatch(Status::reportsHealthy)
                   && statuses.stream().anyMatch(Status::isIngestingLeaderWithVip)
                   && traffic.probeClientsAndReturnFirstError().isEmpty();
             });
     traffic.start();
-    if (!serving || new SimulatedOperator(this).awaitRecovery(START_LIMIT).isEmpty()) {
+    if (!serving
+        || new SimulatedOperator(this).applyRemediesUntilClusterRecovers(START_LIMIT).isEmpty()) {
       throw new IOException(
           "The new cluster did not become healthy. Clients: %s. Its logs are in %s.\n%s"
               .formatted(
@@ -148,7 +149,8 @@ final class MishapTestbed implements AutoCloseable {
 
   /** Waits until {@code status} exits with 0 on every member. Returns false on timeout. */
   boolean awaitAllMembersHealthy() throws IOException, InterruptedException {
-    return Wait.until(START_LIMIT, () -> fetchAllStatuses().stream().allMatch(Status::isHealthy));
+    return Wait.until(
+        START_LIMIT, () -> fetchAllStatuses().stream().allMatch(Status::reportsHealthy));
   }
 
   /** Returns the directory with each balancer's configuration files and logs. */
@@ -193,7 +195,7 @@ final class MishapTestbed implements AutoCloseable {
   }
 
   /** Returns the leader, followed by the standbys in descending order of VRRP priority. */
-  List<Balancer> leaderThenStandbys() throws IOException {
+  List<Balancer> fetchBalancersWithLeaderFirst() throws IOException {
     Balancer leader =
         fetchAllStatuses().stream()
             .flatMap(status -> findLeaderAccordingTo(status).stream())
@@ -203,7 +205,9 @@ final class MishapTestbed implements AutoCloseable {
   }
 
   static String formatStatuses(List<Status> statuses) {
-    return statuses.stream().map(Status::describe).collect(Collectors.joining("\n"));
+    return statuses.stream()
+        .map(Status::describeStateAndWarnings)
+        .collect(Collectors.joining("\n"));
   }
 
   /**

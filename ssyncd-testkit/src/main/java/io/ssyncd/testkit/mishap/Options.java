@@ -130,7 +130,7 @@ record Options(
    * Returns the faults to inject in each round. The result is deterministic for the same options
    * and seed.
    */
-  List<Scenario> scenarios() {
+  List<Scenario> createScenarioForEachRound() {
     Random random = new Random(seed);
     return selectedTests.isEmpty()
         ? Scenario.generateRandomScenarios(random, rounds)

@@ -32,7 +32,7 @@ final class ProcessAlias {
   ProcessAlias(Path directory) throws IOException {
     program =
         Files.createSymbolicLink(
-            directory.resolve(name), ExternalCommand.find("cat").orElseThrow());
+            directory.resolve(name), ExternalCommand.findExecutable("cat").orElseThrow());
   }
 
   String uniqueProcessName() {

@@ -7,7 +7,7 @@ import java.util.Optional;
 /** Controls the real or simulated Pound of one balancer. Not thread-safe. */
 interface Proxy extends AutoCloseable {
   /** Writes pound.cfg. The change takes effect only when Pound restarts. */
-  void configure(Farm farm) throws IOException;
+  void writeConfigFile(Farm farm) throws IOException;
 
   /**
    * Kills Pound if it is running, and starts a new Pound without sessions. Returns once the new

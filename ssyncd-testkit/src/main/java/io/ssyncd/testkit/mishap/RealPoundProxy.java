@@ -23,8 +23,8 @@ final class RealPoundProxy implements Proxy {
   }
 
   @Override
-  public void configure(Farm farm) throws IOException {
-    pound.configure(farm);
+  public void writeConfigFile(Farm farm) throws IOException {
+    pound.writeConfigFile(farm);
   }
 
   @Override

@@ -11,7 +11,10 @@ import java.util.stream.Collectors;
  * pound-killed@standby1+reboot@leader}, can be passed to {@code --only} to repeat the round.
  */
 record Scenario(List<Step> steps) {
-  /** Roles at the start of the round, in the order of {@link MishapTestbed#leaderThenStandbys}. */
+  /**
+   * Roles at the start of the round, in the order of {@link
+   * MishapTestbed#fetchBalancersWithLeaderFirst}.
+   */
   private static final List<String> ROLES = List.of("leader", "standby1", "standby2");
 
   private static final double SHARE_OF_PAIRS = 0.4;
@@ -19,7 +22,7 @@ record Scenario(List<Step> steps) {
   /**
    * One fault and the balancer on which it is injected.
    *
-   * @param balancerIndex an index into {@link MishapTestbed#leaderThenStandbys}
+   * @param balancerIndex an index into {@link MishapTestbed#fetchBalancersWithLeaderFirst}
    */
   record Step(Mishap mishap, int balancerIndex) {
     @Override

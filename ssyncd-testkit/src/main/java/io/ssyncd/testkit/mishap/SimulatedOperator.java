@@ -63,7 +63,8 @@ final class SimulatedOperator {
    * Waits until every member is healthy and clients are served. Returns the elapsed time, or empty
    * on timeout.
    */
-  Optional<Duration> awaitRecovery(Duration limit) throws IOException, InterruptedException {
+  Optional<Duration> applyRemediesUntilClusterRecovers(Duration limit)
+      throws IOException, InterruptedException {
     long start = System.nanoTime();
     boolean recovered =
         Wait.until(limit.plus(MIN_HEALTHY_DURATION), this::applyRemediesAndCheckRecovered);
@@ -75,9 +76,9 @@ final class SimulatedOperator {
    * Waits until every member is healthy and clients are served, and records the outcome in the test
    * round. Returns the elapsed time, or empty on timeout.
    */
-  Optional<Duration> awaitRecovery(Duration limit, Round round)
-      throws IOException, InterruptedException {
-    Optional<Duration> time = awaitRecovery(limit);
+  Optional<Duration> applyRemediesUntilClusterRecovers(
+      Duration limit, FaultInjectionRoundReport round) throws IOException, InterruptedException {
+    Optional<Duration> time = applyRemediesUntilClusterRecovers(limit);
     if (!actions.isEmpty()) {
       round.addNote("followed the advice for " + String.join(", ", actions));
     }
@@ -102,7 +103,7 @@ final class SimulatedOperator {
 
   private boolean applyRemediesAndCheckRecovered() throws IOException, InterruptedException {
     List<Status> statuses = testbed.fetchAllStatuses();
-    if (!statuses.stream().allMatch(Status::isHealthy)) {
+    if (!statuses.stream().allMatch(Status::reportsHealthy)) {
       healthySince = null;
       lastWarnings.clear();
       statuses.forEach(status -> lastWarnings.putAll(status.warnings()));

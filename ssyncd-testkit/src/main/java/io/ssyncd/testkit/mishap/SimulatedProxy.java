@@ -39,12 +39,12 @@ final class SimulatedProxy implements Proxy {
     this.writeCost = writeCost;
     this.namespace = namespace;
     this.config = directory.resolve(farm.name() + ".cfg");
-    configure(farm);
+    writeConfigFile(farm);
     restart();
   }
 
   @Override
-  public void configure(Farm farm) throws IOException {
+  public void writeConfigFile(Farm farm) throws IOException {
     Files.writeString(config, PoundCfgWriter.write(farm));
   }
 

@@ -32,7 +32,7 @@ record Status(Balancer balancer, int exitCode, JsonNode json, @Nullable String e
     }
   }
 
-  boolean isHealthy() {
+  boolean reportsHealthy() {
     return exitCode == 0;
   }
 
@@ -63,7 +63,7 @@ record Status(Balancer balancer, int exitCode, JsonNode json, @Nullable String e
   }
 
   /** Formats the member's state on one line, followed by one line for each warning. */
-  String describe() {
+  String describeStateAndWarnings() {
     if (error != null) {
       return balancer + ": no status (" + error + ")";
     }

@@ -32,7 +32,7 @@ final class TmpfsDisk implements AutoCloseable {
    * Fills the file system completely. The file system is shrunk first, so that little data has to
    * be written.
    */
-  void fill() throws IOException, InterruptedException {
+  void useUpAllFreeSpace() throws IOException, InterruptedException {
     FileStore store = Files.getFileStore(path);
     // Retry the resize, because it fails if the daemon has written more data since the used space
     // was read.
@@ -49,8 +49,8 @@ final class TmpfsDisk implements AutoCloseable {
   }
 
   /**
-   * Makes free space available again after {@link #fill}, by restoring the original size and
-   * deleting the filler file.
+   * Makes free space available again after {@link #useUpAllFreeSpace}, by restoring the original
+   * size and deleting the filler file.
    */
   void restoreFreeSpace() throws IOException {
     resize(bytes).assertSuccess();

@@ -41,7 +41,7 @@ final class ApiCompatibilityPrograms {
    * @param oldReleaseSupportsPlugIns whether the old release supports plug-ins
    * @throws AssertionError with the output of the compiler or program that failed
    */
-  static void checkCompatibility(
+  static void checkSampleProgramsRunOnNewRelease(
       Path directory,
       UnpackedDistribution oldRelease,
       UnpackedDistribution newRelease,

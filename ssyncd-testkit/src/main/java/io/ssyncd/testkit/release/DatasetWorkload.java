@@ -56,13 +56,13 @@ final class DatasetWorkload implements Workload {
             .asText();
     newestEpochSecond = Instant.now().getEpochSecond();
     assertThat(generations).as("generations before this change").doesNotContainKey(newest);
-    generations.put(newest, TreeListing.of(testbed.datasetDirectory(leader)));
+    generations.put(newest, TreeListing.describeFilesByPath(testbed.datasetDirectory(leader)));
   }
 
   @Override
-  public void verify(DaemonMember leader) {
+  public void verifyAcknowledgedChangesAreOnAllMembers(DaemonMember leader) {
     testbed.awaitDatasetSnapshotReplicated(leader, newest);
-    assertThat(TreeListing.of(testbed.datasetDirectory(leader)))
+    assertThat(TreeListing.describeFilesByPath(testbed.datasetDirectory(leader)))
         .as("live dataset on %s", leader.name())
         .isEqualTo(generations.get(newest));
     for (DaemonMember member : testbed.cluster().members()) {

@@ -34,7 +34,8 @@ final class FileSetWorkload implements Workload {
   @Override
   public void applyChangeAndAwaitCommit(DaemonMember leader, int round) {
     TreeEdits.editTestFilesForRound(testbed.fileSetDirectory(leader), round);
-    SortedMap<String, String> tree = TreeListing.of(testbed.fileSetDirectory(leader));
+    SortedMap<String, String> tree =
+        TreeListing.describeFilesByPath(testbed.fileSetDirectory(leader));
     publish(leader, newRequest("files-write").put("note", "round " + round), tree);
   }
 
@@ -55,10 +56,10 @@ final class FileSetWorkload implements Workload {
   }
 
   @Override
-  public void verify(DaemonMember leader) {
+  public void verifyAcknowledgedChangesAreOnAllMembers(DaemonMember leader) {
     testbed.awaitFileSetVersionInstalled(versions.lastKey());
     for (DaemonMember member : testbed.cluster().members()) {
-      assertThat(TreeListing.of(testbed.fileSetDirectory(member)))
+      assertThat(TreeListing.describeFilesByPath(testbed.fileSetDirectory(member)))
           .as("file set on %s", member.name())
           .isEqualTo(versions.lastEntry().getValue());
       assertThat(TestbedRequests.fetchFileSetVersions(member))

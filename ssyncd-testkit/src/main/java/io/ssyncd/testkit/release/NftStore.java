@@ -90,7 +90,8 @@ final class NftStore implements RecordStore {
 
   private static String runNft(Host host, String commands) {
     return ExternalCommand.run(
-            host.buildCommandLine(ExternalCommand.find("nft").orElseThrow().toString(), commands))
+            host.buildCommandLineToRunOnHost(
+                ExternalCommand.findExecutable("nft").orElseThrow().toString(), commands))
         .assertSuccess()
         .stdout();
   }

@@ -32,7 +32,7 @@ final class RecordWorkload implements Workload {
   }
 
   @Override
-  public void verify(DaemonMember leader) {
+  public void verifyAcknowledgedChangesAreOnAllMembers(DaemonMember leader) {
     for (DaemonMember member : cluster.members()) {
       assertThat(readRecordsFromReplicatedState(member))
           .as("%s records in the table of %s", store.recordKind(), member.name())
@@ -44,7 +44,7 @@ final class RecordWorkload implements Workload {
   }
 
   private Set<String> readRecordsFromReplicatedState(DaemonMember member) {
-    return TestbedRequests.records(member, store.recordKind()).stream()
+    return TestbedRequests.fetchReplicatedRecords(member, store.recordKind()).stream()
         .map(store::formatRecord)
         .collect(toSet());
   }

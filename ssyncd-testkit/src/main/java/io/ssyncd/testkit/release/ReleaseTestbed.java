@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A cluster for release compatibility tests: three balancers with a Pound farm and the requested
- * {@link Feature features}. Kernel features run in one network namespace per balancer, and the
- * dataset on one btrfs loop device per balancer.
+ * {@link OptionalReplicationFeature features}. Kernel features run in one network namespace per
+ * balancer, and the dataset on one btrfs loop device per balancer.
  *
  * <p>The data recorded from earlier releases contains the names of the cluster, members, farm, file
  * set and dataset, and the members' addresses. These values must therefore never change.
@@ -56,7 +56,7 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   /** Creates balancers with empty disks. Starts no daemon and no Pound. */
-  static ReleaseTestbed create(Path directory, Set<Feature> features)
+  static ReleaseTestbed create(Path directory, Set<OptionalReplicationFeature> features)
       throws IOException, InterruptedException {
     return create(
         directory,
@@ -83,7 +83,7 @@ public final class ReleaseTestbed implements AutoCloseable {
     }
     return create(
         directory,
-        Set.of(Feature.values()),
+        Set.of(OptionalReplicationFeature.values()),
         member ->
             SimulatedDatasetHost.createFromBtrfsImage(
                 diskDirectory(directory, member), savedStateDirectory.resolve(member + ".btrfs")),
@@ -96,7 +96,7 @@ public final class ReleaseTestbed implements AutoCloseable {
 
   private static ReleaseTestbed create(
       Path directory,
-      Set<Feature> features,
+      Set<OptionalReplicationFeature> features,
       Function<String, SimulatedDatasetHost> diskFactory,
       String... configLines)
       throws IOException, InterruptedException {
@@ -113,11 +113,11 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   private ClusterSpec setUpHostsAndBuildSpec(
-      Set<Feature> features, Function<String, SimulatedDatasetHost> diskFactory)
+      Set<OptionalReplicationFeature> features, Function<String, SimulatedDatasetHost> diskFactory)
       throws IOException, InterruptedException {
     ClusterSpec spec =
         ClusterSpec.inDirectory(directory)
-            .members(MEMBERS.toArray(String[]::new))
+            .setMemberNames(MEMBERS.toArray(String[]::new))
             // Use a long election timeout to prevent spurious elections on a busy machine. The
             // tests transfer leadership explicitly, so they need no fast failover.
             .electionTimeout(Duration.ofSeconds(5))
@@ -129,31 +129,34 @@ public final class ReleaseTestbed implements AutoCloseable {
             .addFarm(FARM, "2x%1$d,3x%1$d".formatted(RECORD_LIFETIME.toSeconds()));
     // File sets and datasets need TLS. Other tests leave TLS off, so that the plain-text transport
     // is covered too.
-    if (features.contains(Feature.FILE_SET) || features.contains(Feature.DATASET)) {
+    if (features.contains(OptionalReplicationFeature.FILE_SET)
+        || features.contains(OptionalReplicationFeature.DATASET)) {
       spec.enableTls();
     }
     List<Host> hosts =
-        features.contains(Feature.RECENT) || features.contains(Feature.NFT)
-            ? setUpNamespacesAndKernelTables(spec, features)
+        features.contains(OptionalReplicationFeature.RECENT)
+                || features.contains(OptionalReplicationFeature.NFT)
+            ? createHostsWithKernelTables(spec, features)
             : Host.createLoopbackHosts(MEMBERS.size());
-    if (features.contains(Feature.FILE_SET)) {
+    if (features.contains(OptionalReplicationFeature.FILE_SET)) {
       setUpFileSet(spec);
     }
     return spec.onHosts(
-        features.contains(Feature.DATASET)
+        features.contains(OptionalReplicationFeature.DATASET)
             ? setUpDatasetDisksAndReturnHosts(spec, hosts, diskFactory)
             : hosts);
   }
 
-  private List<Host> setUpNamespacesAndKernelTables(ClusterSpec spec, Set<Feature> features)
+  private List<Host> createHostsWithKernelTables(
+      ClusterSpec spec, Set<OptionalReplicationFeature> features)
       throws IOException, InterruptedException {
-    BalancerNetwork balancers = BalancerNetwork.of(MEMBERS.size());
+    BalancerNetwork balancers = BalancerNetwork.createWithBalancers(MEMBERS.size());
     network = balancers;
-    if (features.contains(Feature.RECENT)) {
+    if (features.contains(OptionalReplicationFeature.RECENT)) {
       stores.add(new RecentTableRecordStore(balancers));
       spec.enableXtRecentReplication();
     }
-    if (features.contains(Feature.NFT)) {
+    if (features.contains(OptionalReplicationFeature.NFT)) {
       stores.add(new NftStore(balancers.hosts()));
       spec.addConfigLine(
           "nft { enabled = true, interval = 100 ms, maps = [\"" + NftStore.MAPS + "\"] }");
@@ -201,7 +204,9 @@ public final class ReleaseTestbed implements AutoCloseable {
       Host host = hosts.get(withDisks.size());
       withDisks.add(
           new Host(
-              host.address(), host.buildCommandLine(disk.commandPrefix().toArray(String[]::new))));
+              host.address(),
+              host.buildCommandLineToRunOnHost(
+                  disk.commandPrefixToEnterMountNamespace().toArray(String[]::new))));
     }
     return withDisks;
   }
@@ -214,7 +219,7 @@ public final class ReleaseTestbed implements AutoCloseable {
     for (DaemonMember member : cluster().members()) {
       Files.move(member.dataDirectory(), target.resolve(member.name()));
       Files.move(fileSetDirectory(member), target.resolve(member.name() + ".files"));
-      dataHostOf(member).saveBtrfsImage(target.resolve(member.name() + ".btrfs"));
+      datasetHostOf(member).saveBtrfsImage(target.resolve(member.name() + ".btrfs"));
     }
   }
 
@@ -277,12 +282,12 @@ public final class ReleaseTestbed implements AutoCloseable {
    * dataset. Only the leader has that copy.
    */
   public Path datasetDirectory(DaemonMember member) {
-    return dataHostOf(member)
-        .toPathOutsideMountNamespace(dataHostOf(member).mountPoint().resolve(DATASET));
+    return datasetHostOf(member)
+        .toPathOutsideMountNamespace(datasetHostOf(member).mountPoint().resolve(DATASET));
   }
 
   void createDataset(DaemonMember member) {
-    SimulatedDatasetHost disk = dataHostOf(member);
+    SimulatedDatasetHost disk = datasetHostOf(member);
     disk.run("btrfs", "subvolume", "create", disk.mountPoint().resolve(DATASET).toString())
         .assertSuccess();
   }
@@ -324,19 +329,19 @@ public final class ReleaseTestbed implements AutoCloseable {
   public SortedMap<String, SortedMap<String, String>> listFilesOfDatasetSnapshots(
       DaemonMember member, Set<String> snapshotNames) {
     Path copies =
-        dataHostOf(member)
-            .toPathOutsideMountNamespace(dataHostOf(member).mountPoint().resolve("copies"));
+        datasetHostOf(member)
+            .toPathOutsideMountNamespace(datasetHostOf(member).mountPoint().resolve("copies"));
     SortedMap<String, SortedMap<String, String>> generations = new TreeMap<>();
     for (String name : snapshotNames) {
       Path snapshot = copies.resolve(DATASET + "@ssyncd-" + name);
       if (Files.exists(snapshot)) {
-        generations.put(name, TreeListing.of(snapshot));
+        generations.put(name, TreeListing.describeFilesByPath(snapshot));
       }
     }
     return generations;
   }
 
-  private SimulatedDatasetHost dataHostOf(DaemonMember member) {
+  private SimulatedDatasetHost datasetHostOf(DaemonMember member) {
     return Objects.requireNonNull(disks.get(member.name()), "the testbed has no dataset");
   }
 

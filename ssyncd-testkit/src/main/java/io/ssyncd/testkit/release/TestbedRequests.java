@@ -35,7 +35,8 @@ public final class TestbedRequests {
   public static ControlCall.Reply sendExpectingSuccess(DaemonMember member, ObjectNode request) {
     ControlCall.Reply reply = send(member, request);
     if (reply.exitCode() != 0) {
-      throw new AssertionError(request + " failed with " + reply + member.describe());
+      throw new AssertionError(
+          request + " failed with " + reply + member.describeStatusAndLogTail());
     }
     return reply;
   }
@@ -44,7 +45,7 @@ public final class TestbedRequests {
    * Returns all records of a kind in the member's replicated state, as {@code ssyncdctl show} lists
    * them.
    */
-  public static List<JsonNode> records(DaemonMember member, String kind) {
+  public static List<JsonNode> fetchReplicatedRecords(DaemonMember member, String kind) {
     return sendExpectingSuccess(member, newRequest("show").put("kind", kind).put("reveal", true))
         .items();
   }

@@ -47,10 +47,10 @@ final class TreeEdits {
     }
   }
 
-  private static void writeFileWithMode(Path file, byte[] content, int indexIntoPermissionList)
+  private static void writeFileWithMode(Path file, byte[] content, int fileModeIndex)
       throws IOException {
     Files.write(file, content);
     Files.setPosixFilePermissions(
-        file, PosixFilePermissions.fromString(MODES.get(indexIntoPermissionList % MODES.size())));
+        file, PosixFilePermissions.fromString(MODES.get(fileModeIndex % MODES.size())));
   }
 }

@@ -20,7 +20,7 @@ public final class TreeListing {
    * Maps each relative path to its type, mode, numeric owner and content (Base64), or to its link
    * target. The daemon's own {@code .ssyncd} directory is left out. The tree must not be changing.
    */
-  public static SortedMap<String, String> of(Path root) {
+  public static SortedMap<String, String> describeFilesByPath(Path root) {
     SortedMap<String, String> listing = new TreeMap<>();
     try {
       addEntriesRecursively(root, root, listing);

@@ -4,7 +4,7 @@ import static io.ssyncd.testkit.ControlCall.newRequest;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.AcknowledgedSessions;
+import io.ssyncd.testkit.CommittedSessionKeyCollector;
 import io.ssyncd.testkit.ControlCall;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
@@ -53,7 +53,7 @@ public final class UpgradeDrill implements AutoCloseable {
   private final ReleaseTestbed testbed;
   private final DaemonCluster cluster;
   private final SteadyClientTraffic clients;
-  private final AcknowledgedSessions sessions = new AcknowledgedSessions();
+  private final CommittedSessionKeyCollector sessions = new CommittedSessionKeyCollector();
   private final List<Workload> workloads = new ArrayList<>();
   private final Optional<FileSetWorkload> fileSet;
   private final Map<DaemonMember, UnpackedDistribution> installed = new HashMap<>();
@@ -61,7 +61,7 @@ public final class UpgradeDrill implements AutoCloseable {
 
   private UpgradeDrill(
       ReleaseTestbed testbed,
-      Set<Feature> features,
+      Set<OptionalReplicationFeature> features,
       UnpackedDistribution old,
       UnpackedDistribution next) {
     this.old = old;
@@ -70,11 +70,11 @@ public final class UpgradeDrill implements AutoCloseable {
     cluster = testbed.cluster();
     clients = new SteadyClientTraffic(cluster, ReleaseTestbed.FARM, CLIENTS_PER_SECOND);
     testbed.recordStores().forEach(store -> workloads.add(new RecordWorkload(cluster, store)));
-    if (features.contains(Feature.DATASET)) {
+    if (features.contains(OptionalReplicationFeature.DATASET)) {
       workloads.add(new DatasetWorkload(testbed));
     }
     fileSet =
-        features.contains(Feature.FILE_SET)
+        features.contains(OptionalReplicationFeature.FILE_SET)
             ? Optional.of(new FileSetWorkload(testbed))
             : Optional.empty();
     fileSet.ifPresent(workloads::add);
@@ -94,11 +94,13 @@ public final class UpgradeDrill implements AutoCloseable {
     Path directory = Files.createTempDirectory("upgrade");
     try {
       boolean fromFirstRelease = isFirstSsyncdRelease(old, directory);
-      ApiCompatibilityPrograms.checkCompatibility(directory, old, next, !fromFirstRelease);
-      Set<Feature> features = featuresSupportedByOldReleaseAndMachine(fromFirstRelease);
+      ApiCompatibilityPrograms.checkSampleProgramsRunOnNewRelease(
+          directory, old, next, !fromFirstRelease);
+      Set<OptionalReplicationFeature> features =
+          featuresSupportedByOldReleaseAndMachine(fromFirstRelease);
       try (ReleaseTestbed testbed = ReleaseTestbed.create(directory, features);
           UpgradeDrill drill = new UpgradeDrill(testbed, features, old, next)) {
-        drill.run(directory.resolve("saved.table"));
+        drill.runRollingUpgradeAndDowngrade(directory.resolve("saved.table"));
       }
     } catch (AssertionError | RuntimeException e) {
       System.err.println("upgrade-drill: FAILED. The members' files are in " + directory);
@@ -125,11 +127,11 @@ public final class UpgradeDrill implements AutoCloseable {
    * Returns the features that both the old release and this machine support. Prints the reason for
    * each omitted feature.
    */
-  private static Set<Feature> featuresSupportedByOldReleaseAndMachine(
+  private static Set<OptionalReplicationFeature> featuresSupportedByOldReleaseAndMachine(
       boolean upgradingFromFirstRelease) {
-    Set<Feature> features = EnumSet.noneOf(Feature.class);
-    for (Feature feature : Feature.values()) {
-      if (upgradingFromFirstRelease && feature != Feature.RECENT) {
+    Set<OptionalReplicationFeature> features = EnumSet.noneOf(OptionalReplicationFeature.class);
+    for (OptionalReplicationFeature feature : OptionalReplicationFeature.values()) {
+      if (upgradingFromFirstRelease && feature != OptionalReplicationFeature.RECENT) {
         System.out.println("upgrade-drill: the old release does not support " + feature);
         continue;
       }
@@ -141,7 +143,7 @@ public final class UpgradeDrill implements AutoCloseable {
     return features;
   }
 
-  private void run(Path snapshotFile) {
+  private void runRollingUpgradeAndDowngrade(Path snapshotFile) {
     cluster.members().forEach(member -> install(member, old));
     cluster.startPounds().start();
     DaemonMember leader = cluster.awaitLeader();
@@ -177,7 +179,8 @@ public final class UpgradeDrill implements AutoCloseable {
     clients.start();
     int exit = member.stop();
     if (exit != TERMINATED) {
-      throw new AssertionError(member.name() + " exited with " + exit + member.describe());
+      throw new AssertionError(
+          member.name() + " exited with " + exit + member.describeStatusAndLogTail());
     }
     DaemonMember leader = cluster.awaitLeader();
     // While the member is stopped, change all replicated state except the file set. The file set is
@@ -204,7 +207,7 @@ public final class UpgradeDrill implements AutoCloseable {
     cluster.awaitThat(
         CLIENTS_PER_STEP + " clients of " + leader.name() + " are acknowledged",
         () ->
-            sessions.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader))
+            sessions.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader))
                 >= CLIENTS_PER_STEP);
     clients.stop();
     // Change the file set only after the clients have stopped. File replication yields the CPU to
@@ -213,8 +216,8 @@ public final class UpgradeDrill implements AutoCloseable {
     // Copy the committed session keys before waiting for the members to converge. A later copy
     // could include a session that has not reached the followers yet, which would wrongly count as
     // lost.
-    Set<String> acknowledged = sessions.keys();
-    cluster.awaitConvergence();
+    Set<String> acknowledged = sessions.sessionKeys();
+    cluster.awaitSameReplicatedStateOnRunningMembers();
     for (DaemonMember member : cluster.members()) {
       assertThat(sessions.findKeysMissingOnMember(member, ReleaseTestbed.FARM))
           .as("acknowledged client sessions that %s has lost", member.name())
@@ -223,7 +226,7 @@ public final class UpgradeDrill implements AutoCloseable {
     verifyReplicatedDataOnAllMembers(
         leader,
         "%s; %s leads; %d client sessions"
-            .formatted(describeInstalledReleases(), leader.name(), sessions.count()));
+            .formatted(describeInstalledReleases(), leader.name(), sessions.sessionKeyCount()));
   }
 
   private void applyWorkloadChangesExceptFileSet(DaemonMember leader) {
@@ -250,8 +253,8 @@ public final class UpgradeDrill implements AutoCloseable {
 
   private void verifyReplicatedDataOnAllMembers(
       DaemonMember leader, String completedStepDescription) {
-    cluster.awaitConvergence();
-    workloads.forEach(workload -> workload.verify(leader));
+    cluster.awaitSameReplicatedStateOnRunningMembers();
+    workloads.forEach(workload -> workload.verifyAcknowledgedChangesAreOnAllMembers(leader));
     ControlCall.Reply digests =
         cluster.await(
             "all members report their digests",

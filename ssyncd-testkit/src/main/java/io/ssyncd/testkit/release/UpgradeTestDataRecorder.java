@@ -55,7 +55,7 @@ public final class UpgradeTestDataRecorder {
    * directory of the distribution and the output directory.
    */
   public static void main(String[] args) throws IOException, InterruptedException {
-    for (Feature feature : Feature.values()) {
+    for (OptionalReplicationFeature feature : OptionalReplicationFeature.values()) {
       if (feature.findMissingPrerequisite().isPresent()) {
         System.err.println(
             "cannot record " + feature + ": " + feature.findMissingPrerequisite().get());
@@ -66,7 +66,8 @@ public final class UpgradeTestDataRecorder {
     Path output = Path.of(args[1]);
     Path directory = Files.createTempDirectory("baseline");
     Path stored = Files.createDirectory(directory.resolve("stored"));
-    try (ReleaseTestbed testbed = ReleaseTestbed.create(directory, Set.of(Feature.values()))) {
+    try (ReleaseTestbed testbed =
+        ReleaseTestbed.create(directory, Set.of(OptionalReplicationFeature.values()))) {
       JsonNode expected =
           new UpgradeTestDataRecorder(testbed)
               .runWorkloadsAndBuildExpectedDataJson(stored.resolve("saved.table"));
@@ -103,7 +104,7 @@ public final class UpgradeTestDataRecorder {
     // Run the digest command only as a barrier: it commits a log entry and waits for all members,
     // so every member's Raft log then contains all earlier changes.
     TestbedRequests.sendExpectingSuccess(leader, newRequest("digest"));
-    JsonNode status = cluster.awaitConvergence();
+    JsonNode status = cluster.awaitSameReplicatedStateOnRunningMembers();
     expected.set("digest", status.path("digest"));
     expected.set("sessions", status.path("sessions"));
     // Kill the daemons, because a graceful stop would hand over leadership and the dataset, and so
@@ -117,8 +118,8 @@ public final class UpgradeTestDataRecorder {
     testbed.transferLeadershipTo(leader);
     round++;
     workloads.forEach(workload -> workload.applyChangeAndAwaitCommit(leader, round));
-    cluster.awaitConvergence();
-    workloads.forEach(workload -> workload.verify(leader));
+    cluster.awaitSameReplicatedStateOnRunningMembers();
+    workloads.forEach(workload -> workload.verifyAcknowledgedChangesAreOnAllMembers(leader));
     return leader;
   }
 
@@ -131,7 +132,7 @@ public final class UpgradeTestDataRecorder {
         cluster.awaitThat(
             leader.name() + " commits " + line,
             () ->
-                TestbedRequests.records(leader, recent.recordKind()).stream()
+                TestbedRequests.fetchReplicatedRecords(leader, recent.recordKind()).stream()
                     .map(recent::formatRecord)
                     .anyMatch(line::equals));
       }
@@ -145,7 +146,7 @@ public final class UpgradeTestDataRecorder {
   private ArrayNode fetchRecordsWithoutVolatileFields(DaemonMember member) {
     ArrayNode records = JSON.createArrayNode();
     for (RecordStore store : testbed.recordStores()) {
-      for (JsonNode item : TestbedRequests.records(member, store.recordKind())) {
+      for (JsonNode item : TestbedRequests.fetchReplicatedRecords(member, store.recordKind())) {
         records.add(((ObjectNode) item).remove(List.of("name", "text")));
       }
     }

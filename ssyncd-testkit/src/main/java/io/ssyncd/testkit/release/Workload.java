@@ -16,7 +16,7 @@ interface Workload {
    *
    * @throws AssertionError if anything is missing or differs
    */
-  void verify(DaemonMember leader);
+  void verifyAcknowledgedChangesAreOnAllMembers(DaemonMember leader);
 
   /** Describes how many changes the cluster has acknowledged, such as {@code 3 file versions}. */
   String summary();

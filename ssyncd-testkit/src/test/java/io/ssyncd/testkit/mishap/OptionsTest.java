@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 class OptionsTest {
   private static List<Scenario> rounds(int seed) {
     return Options.parse("--seed", "" + seed, "--rounds", "" + MishapCatalog.ALL.size())
-        .scenarios();
+        .createScenarioForEachRound();
   }
 
   @Test
@@ -34,7 +34,7 @@ class OptionsTest {
   void printedScenariosParseBackToTheSameScenarios() {
     String printed = rounds(7).stream().map(Scenario::toString).collect(Collectors.joining(","));
 
-    assertThat(Options.parse("--only", printed).scenarios()).isEqualTo(rounds(7));
+    assertThat(Options.parse("--only", printed).createScenarioForEachRound()).isEqualTo(rounds(7));
   }
 
   @Test
@@ -49,7 +49,7 @@ class OptionsTest {
 
   private static void assertRejected(String named, String... args) {
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> Options.parse(args).scenarios())
+        .isThrownBy(() -> Options.parse(args).createScenarioForEachRound())
         .withMessageContaining(named);
   }
 }

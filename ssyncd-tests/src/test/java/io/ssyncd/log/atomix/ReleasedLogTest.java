@@ -8,9 +8,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.files.FileSetServiceFactory;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsFile;
-import io.ssyncd.data.DatasetApplicationControl;
+import io.ssyncd.data.DatasetApplicationLifecycle;
 import io.ssyncd.data.cluster.DatasetClusterService;
-import io.ssyncd.data.disk.DatasetDrivers;
+import io.ssyncd.data.disk.DatasetDriverFactory;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.session.Kind;
@@ -140,7 +140,7 @@ class ReleasedLogTest {
         new DatasetClusterService(
             settings.data().orElseThrow(),
             settings.node().log(),
-            DatasetDrivers::create,
+            DatasetDriverFactory::create,
             new NoWriters());
     SessionTable table = new SessionTable(Map.of(files.code(), files, data.code(), data));
     data.start(linkTo(table));
@@ -173,7 +173,7 @@ class ReleasedLogTest {
     return counts;
   }
 
-  private static final class NoWriters implements DatasetApplicationControl {
+  private static final class NoWriters implements DatasetApplicationLifecycle {
     @Override
     public boolean haveApplicationsStopped() {
       return true;

@@ -55,7 +55,7 @@ class BadInputTest {
     oddConfig = dir.resolve("another-copy-of-odd.cfg");
     cluster =
         ClusterSpec.inDirectory(dir)
-            .members("lb1")
+            .setMemberNames("lb1")
             .addFarm("f1", Farms.THREE_SERVICES)
             .addFarm("odd", Farms.ONE_SERVICE)
             .enableXtRecentReplication()

@@ -112,7 +112,7 @@ class ContractTest {
   /** keepalived uses the process name to detect whether the daemon is running. */
   @Test
   void daemonProcessIsNamedSsyncd() throws IOException {
-    Path comm = Path.of("/proc", Long.toString(leader.daemon().pid()), "comm");
+    Path comm = Path.of("/proc", Long.toString(leader.daemonProcess().pid()), "comm");
     assertThat(Files.readString(comm)).isEqualTo("ssyncd\n");
   }
 

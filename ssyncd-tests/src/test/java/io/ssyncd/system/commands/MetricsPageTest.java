@@ -101,7 +101,7 @@ class MetricsPageTest {
 
   @Test
   void alertRulesPassPromtoolCheckAndTests() {
-    assumeTrue(ExternalCommand.find("promtool").isPresent(), "there is a promtool");
+    assumeTrue(ExternalCommand.findExecutable("promtool").isPresent(), "there is a promtool");
     Path rules = TOP.resolve("deploy/prometheus");
 
     ExternalCommand.run(rules, List.of("promtool", "check", "rules", "ssyncd.rules.yml"))
@@ -117,7 +117,7 @@ class MetricsPageTest {
     String address = hosts.get(0).address() + ":7780";
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
-            .members("lb1")
+            .setMemberNames("lb1")
             .onHosts(hosts)
             .addFarm("f1", Farms.ONE_SERVICE)
             .addConfigLine("metrics.listen = \"" + address + "\"");

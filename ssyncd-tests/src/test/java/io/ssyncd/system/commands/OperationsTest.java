@@ -39,7 +39,7 @@ class OperationsTest {
   void maintenanceAndMembershipRunbooksSucceedWithoutLosingSessions() {
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
-            .members("lb1", "lb2", "lb3", "lb4")
+            .setMemberNames("lb1", "lb2", "lb3", "lb4")
             .addFarm("shop", Farms.ONE_SERVICE);
     for (String name : List.of("lb1", "lb2", "lb3")) {
       spec.overrideMemberListInConfigOf(name, "lb1", "lb2", "lb3");
@@ -92,7 +92,7 @@ class OperationsTest {
   }
 
   private static String addressOf(DaemonCluster cluster, String member) {
-    return cluster.member(member).address();
+    return cluster.member(member).raftHostAndPort();
   }
 
   /**

@@ -72,7 +72,7 @@ class OperatorTest {
 
     follower.runCtl("quit").assertSuccess();
 
-    assertThat(follower.daemon().awaitExit()).isZero();
+    assertThat(follower.daemonProcess().awaitExit()).isZero();
     ExternalCommand.Result text = follower.runCtl("status");
     ExternalCommand.Result json = follower.runCtl("-o", "json", "status");
     assertThat(text.exitCode()).isEqualTo(3);
@@ -81,7 +81,7 @@ class OperatorTest {
     assertThat(json.stdout()).isEqualTo("{\"version\":1,\"error\":\"not-running\"}\n");
     assertThat(follower.runCtl("show", "mode").exitCode()).isEqualTo(69);
     follower.start();
-    cluster.awaitConvergence();
+    cluster.awaitSameReplicatedStateOnRunningMembers();
   }
 
   @Test
@@ -90,10 +90,10 @@ class OperatorTest {
 
     leader.runCtl("quit").assertSuccess();
 
-    assertThat(leader.daemon().awaitExit()).isZero();
+    assertThat(leader.daemonProcess().awaitExit()).isZero();
     assertThat(cluster.awaitLeader()).isNotSameAs(leader);
     leader.start();
-    cluster.awaitConvergence();
+    cluster.awaitSameReplicatedStateOnRunningMembers();
   }
 
   @Test
@@ -109,7 +109,7 @@ class OperatorTest {
     leader.pound("f2").simulateClientRequests("unseen-", 50);
     leader.runCtl("switch", "backup").assertSuccess();
     DaemonMember next = cluster.awaitLeader();
-    cluster.awaitConvergence();
+    cluster.awaitSameReplicatedStateOnRunningMembers();
 
     assertThat(ingests(next, "f2")).as("the next leader leaves f2 alone too").isFalse();
     assertThat(sessions(next, "f2")).isEqualTo(held);

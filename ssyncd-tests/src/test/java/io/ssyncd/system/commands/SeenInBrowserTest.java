@@ -82,7 +82,7 @@ class SeenInBrowserTest {
       cluster.awaitSessionCount(FARM, SESSIONS);
       DaemonMember watched = cluster.followers().get(0);
 
-      browser.open(
+      browser.openPageAndAwaitCondition(
           page(watched),
           state("healthy")
               + " && "
@@ -90,7 +90,7 @@ class SeenInBrowserTest {
               + " && "
               + pageContainsScript(ALL_THE_SAME));
       // The buttons that expand a farm's services appear only after the chart data has loaded.
-      browser.await("document.querySelector('tbody button') !== null");
+      browser.awaitJavaScriptCondition("document.querySelector('tbody button') !== null");
       assertThat(takeScreenshotsAndReadPage(browser, "healthy"))
           .contains(leader.name() + " is the leader. " + ALL_THE_SAME, FARM_AS_TEXT)
           .doesNotContain("<img", "secret-");
@@ -100,7 +100,8 @@ class SeenInBrowserTest {
 
       kill(leader);
       DaemonMember successor = cluster.awaitLeader();
-      browser.await(state("degraded") + " && " + pageContainsScript("member-unreachable"));
+      browser.awaitJavaScriptCondition(
+          state("degraded") + " && " + pageContainsScript("member-unreachable"));
       assertThat(takeScreenshotsAndReadPage(browser, "degraded"))
           .contains(leader.name() + " is unreachable. Replication continues, but")
           .contains("What to do: ");
@@ -108,7 +109,7 @@ class SeenInBrowserTest {
           .contains(leader.name(), browser.evaluate("status.warnings[0].advice").asText());
 
       start(leader);
-      browser.await(
+      browser.awaitJavaScriptCondition(
           state("healthy")
               + " && "
               + pageContainsScript(leader.name() + " → " + successor.name())
@@ -118,7 +119,7 @@ class SeenInBrowserTest {
           .contains(successor.name() + " is the leader. ");
 
       kill(watched);
-      browser.await(state("silent"));
+      browser.awaitJavaScriptCondition(state("silent"));
       assertThat(takeScreenshotsAndReadPage(browser, "silent"))
           .contains("does not respond. The data below is from ");
     }
@@ -150,7 +151,8 @@ class SeenInBrowserTest {
       DaemonMember watched = balancers.cluster().followers().get(1);
       try (Browser browser = network.namespaceOf(watched).callInNamespace(() -> new Browser(dir))) {
         addElements(network.namespaceOf(leader), 0);
-        browser.open(URI.create("http://127.0.0.1:" + PORT + "/"), state("healthy"));
+        browser.openPageAndAwaitCondition(
+            URI.create("http://127.0.0.1:" + PORT + "/"), state("healthy"));
         awaitRecords(browser, 100);
         assertThat(browser.evaluate(summary("VIP holder")).asText()).isEqualTo(leader.name());
         assertThat(row(browser, leader))
@@ -176,8 +178,9 @@ class SeenInBrowserTest {
 
         balancers.crashHost(leader);
         DaemonMember successor = balancers.cluster().awaitLeader();
-        browser.await(summary("VIP holder") + " === '" + successor.name() + "'");
-        browser.await("status.members.some(member => member.lastContactMs >= 10000)");
+        browser.awaitJavaScriptCondition(summary("VIP holder") + " === '" + successor.name() + "'");
+        browser.awaitJavaScriptCondition(
+            "status.members.some(member => member.lastContactMs >= 10000)");
         assertThat(browser.evaluate("document.querySelector('tr.down th').textContent").asText())
             .startsWith(leader.name());
         assertThat(row(browser, leader))
@@ -191,10 +194,11 @@ class SeenInBrowserTest {
             pictures.resolve("status-page-phone.png"), bottomOf(browser, "members"));
 
         balancers.bootHost(leader);
-        browser.await(state("healthy"));
+        browser.awaitJavaScriptCondition(state("healthy"));
         addElements(network.namespaceOf(balancers.awaitServingLeader()), rounds + 1);
         awaitRecords(browser, 201 + rounds * (SESSIONS + 100));
-        browser.await(state("healthy") + " && " + pageContainsScript(ALL_THE_SAME));
+        browser.awaitJavaScriptCondition(
+            state("healthy") + " && " + pageContainsScript(ALL_THE_SAME));
         browser.setViewport(1100, 900, false);
         browser.saveScreenshot(pictures.resolve("status-page.png"), bottomOf(browser, "failovers"));
         assertThat(takeScreenshotsAndReadPage(browser, "vip-healthy"))
@@ -215,8 +219,8 @@ class SeenInBrowserTest {
 
   /** Waits until both the summary and the last point of the chart show the given record count. */
   private static void awaitRecords(Browser browser, int count) {
-    browser.await(summary("Records") + " === count(" + count + ")");
-    browser.await(
+    browser.awaitJavaScriptCondition(summary("Records") + " === count(" + count + ")");
+    browser.awaitJavaScriptCondition(
         "document.querySelector('#total svg')?.getAttribute('aria-label').endsWith(' ' + count("
             + count
             + "))");
@@ -278,7 +282,7 @@ class SeenInBrowserTest {
             + " subjects: [{ subject: 'nft', state: 'not-ready', reason: '<b>no map' }] } })";
     assertThat(textAfterScript(browser, unready, "members"))
         .contains("not readynft: <b>no map", "unknown");
-    browser.await(pageContainsScript(ALL_THE_SAME));
+    browser.awaitJavaScriptCondition(pageContainsScript(ALL_THE_SAME));
   }
 
   private static String state(String state) {

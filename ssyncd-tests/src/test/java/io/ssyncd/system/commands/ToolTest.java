@@ -311,7 +311,7 @@ class ToolTest {
     cluster.awaitThat("all are back", () -> leader.runCtl("health").exitCode() == 0);
     ExternalCommand.Result drained = leader.runCtl("drain");
     assertThat(drained.assertSuccess().stdout()).contains(" is serving.");
-    assertThat(leader.daemon().awaitExit()).isZero();
+    assertThat(leader.daemonProcess().awaitExit()).isZero();
     DaemonMember next = cluster.awaitLeader();
     assertThat(drained.stdout()).startsWith(next.name());
     assertThat(json(next.runCtl("-o", "json", "status")).at("/failovers/0/to").asText())
@@ -323,6 +323,6 @@ class ToolTest {
     JsonNode forced = json(left.runCtl("-o", "json", "drain", "--force"));
     JsonSchema.of("drain").assertValid(forced);
     assertThat(forced.path("forced").asText()).contains("break the quorum");
-    assertThat(left.daemon().awaitExit()).isZero();
+    assertThat(left.daemonProcess().awaitExit()).isZero();
   }
 }

@@ -149,7 +149,7 @@ class WriteTest {
     cluster =
         ClusterSpec.inDirectory(dir)
             .disableStandbySync()
-            .members("lb1", "lb2")
+            .setMemberNames("lb1", "lb2")
             .addFarm("f1", Farms.LONG_TTL)
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();

@@ -187,7 +187,7 @@ final class DatasetFaults {
       history.accept("SIGTERM to " + leader.name());
       leader.stop();
     }
-    assertThat(leader.daemon().awaitExit())
+    assertThat(leader.daemonProcess().awaitExit())
         .as("exit code of %s", leader.name())
         .isIn(0, EXIT_ON_SIGTERM);
     testbed.awaitServing();

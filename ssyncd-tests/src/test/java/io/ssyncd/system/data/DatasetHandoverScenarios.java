@@ -63,7 +63,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
     assertHandoverLosesNoWrites(
         old -> {
           data.retryUntilSuccess(old, ControlCall.newRequest("drain"));
-          assertThat(old.daemon().awaitExit()).isZero();
+          assertThat(old.daemonProcess().awaitExit()).isZero();
         });
   }
 

@@ -59,7 +59,7 @@ final class DatasetTestCluster implements AutoCloseable {
     Files.createDirectories(dir.resolve("written").resolve(DatasetTestDisk.CHILD));
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
-            .members(names)
+            .setMemberNames(names)
             .enableTls()
             .addConfigLine("data { every = 5 s, min-free = 0 %, limit = off }")
             .addConfigLine("hooks.timeout = 60 s");
@@ -71,7 +71,7 @@ final class DatasetTestCluster implements AutoCloseable {
       installScript("program", hostDirectory(name).resolve("program"));
       installScript("tool", hostDirectory(name).resolve("zfs"));
       installScript("tool", hostDirectory(name).resolve("btrfs"));
-      List<String> before = new ArrayList<>(disk.host.commandPrefix());
+      List<String> before = new ArrayList<>(disk.host.commandPrefixToEnterMountNamespace());
       before.addAll(
           List.of("sh", "-c", "PATH=$0:$PATH; exec \"$@\"", hostDirectory(name).toString()));
       hosts.add(new Host(host.address(), before));

@@ -42,13 +42,13 @@ final class DatasetTestbed {
 
   DatasetTestbed(Path dir) throws IOException, InterruptedException {
     this.dir = dir;
-    this.network = BalancerNetwork.of(NAMES.size());
+    this.network = BalancerNetwork.createWithBalancers(NAMES.size());
   }
 
   /** Starts the daemons and an empty dataset. Call {@link #close} also if this fails. */
   void start() throws IOException {
     ClusterSpec spec =
-        ClusterSpec.inDirectory(dir).members(NAMES.toArray(String[]::new)).enableTls();
+        ClusterSpec.inDirectory(dir).setMemberNames(NAMES.toArray(String[]::new)).enableTls();
     List<Host> hosts = new ArrayList<>();
     for (String name : NAMES) {
       hosts.add(prepareHost(name, spec));
@@ -83,7 +83,7 @@ final class DatasetTestbed {
     int index = NAMES.indexOf(name);
     List<String> before = new ArrayList<>();
     before.addAll(List.of("nsenter", "--net=/run/netns/" + network.namespaces().get(index).name()));
-    before.addAll(disk.host.commandPrefix());
+    before.addAll(disk.host.commandPrefixToEnterMountNamespace());
     before.addAll(List.of("sh", "-c", "PATH=$0:$PATH; exec \"$@\"", own.toString()));
     return new Host(network.hosts().get(index).address(), before);
   }
@@ -179,7 +179,7 @@ final class DatasetTestbed {
 
   /** Takes the member's link down, which cuts both Raft and the data port. */
   void isolate(DaemonMember member) throws IOException, InterruptedException {
-    network.isolate(member);
+    network.disconnectFromNetwork(member);
     isolated.add(member);
   }
 
@@ -237,7 +237,7 @@ final class DatasetTestbed {
   /** Reconnects and starts all members. Does not wait for them. */
   void reconnectAndStartAll() throws IOException, InterruptedException {
     for (DaemonMember member : isolated) {
-      network.reconnect(member);
+      network.reconnectToNetwork(member);
     }
     isolated.clear();
     cluster().start();

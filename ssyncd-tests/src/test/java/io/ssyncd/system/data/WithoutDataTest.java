@@ -29,14 +29,14 @@ class WithoutDataTest {
     Path classes = dir.resolve("classes");
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
-            .members("lb1")
+            .setMemberNames("lb1")
             .enableTls()
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "-Xlog:class+load:file=" + classes);
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember member = cluster.start().awaitLeader();
       assertThat(member.sendRequest(ControlCall.newRequest("reload")).exitCode()).isZero();
-      assertThat(ListeningSockets.of(member.daemon().pid()))
-          .containsExactly("tcp " + member.address());
+      assertThat(ListeningSockets.of(member.daemonProcess().pid()))
+          .containsExactly("tcp " + member.raftHostAndPort());
       member.stop();
       assertThat(Files.readAllLines(classes))
           .anyMatch(line -> line.contains(" io.ssyncd.daemon."))
@@ -60,7 +60,8 @@ class WithoutDataTest {
       DaemonMember witness = data.cluster.member("w");
       assertThat(DatasetTestCluster.status(oldLeader).path("copies")).hasSize(1);
       assertThat(data.disk(witness).runShell("ls -A").assertSuccess().stdout()).isEmpty();
-      assertThat(ListeningSockets.of(witness.daemon().pid())).noneMatch(at -> at.endsWith(":7778"));
+      assertThat(ListeningSockets.of(witness.daemonProcess().pid()))
+          .noneMatch(at -> at.endsWith(":7778"));
     }
   }
 }

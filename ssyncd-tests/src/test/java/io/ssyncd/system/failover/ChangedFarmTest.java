@@ -84,7 +84,7 @@ class ChangedFarmTest {
     void clientsKeepTheirBackendsAfterPoundConfigChanges() throws Exception {
       List<Host> hosts = Host.createLoopbackHosts(2);
       network = hosts.get(0).address().replaceAll("[0-9]+$", "");
-      ClusterSpec spec = ClusterSpec.inDirectory(dir).members("lb1", "lb2").onHosts(hosts);
+      ClusterSpec spec = ClusterSpec.inDirectory(dir).setMemberNames("lb1", "lb2").onHosts(hosts);
       try (BackendServers servers = new BackendServers();
           DaemonCluster cluster = spec.addFarm(farm(hosts.get(0), FarmChange::before)).build()) {
         for (Farm.Backend backend : backends(hosts.get(0))) {
@@ -99,14 +99,14 @@ class ChangedFarmTest {
         Map<Client, String> originalBackends = sendClientRequests(pound(first));
         cluster.awaitSessionCount(FARM, originalBackends.size());
 
-        pound(second).configure(farm(second.host(), FarmChange::before));
+        pound(second).writeConfigFile(farm(second.host(), FarmChange::before));
         transferLeadershipTo(cluster, second);
         assertThat(reassignedClients(originalBackends, second))
             .as("pound.cfg was touched on the standby")
             .isEmpty();
 
         for (DaemonMember member : cluster.members()) {
-          pound(member).configure(farm(member.host(), FarmChange::after));
+          pound(member).writeConfigFile(farm(member.host(), FarmChange::after));
         }
         pound(first).restartAllProcessesAndRereadConfig();
         transferLeadershipTo(cluster, first);
@@ -114,7 +114,7 @@ class ChangedFarmTest {
             .as("the standby has the changed file")
             .isEmpty();
 
-        pound(first).configure(farm(first.host(), FarmChange::before));
+        pound(first).writeConfigFile(farm(first.host(), FarmChange::before));
         pound(first).restartAllProcessesAndRereadConfig();
         cluster.awaitThat(
             "the leader's Pound read another file: it is written, or another member leads",
@@ -132,7 +132,8 @@ class ChangedFarmTest {
     void failoverSkipsMemberWhosePoundServiceWasRenamed() throws Exception {
       List<Host> hosts = Host.createLoopbackHosts(3);
       network = hosts.get(0).address().replaceAll("[0-9]+$", "");
-      ClusterSpec spec = ClusterSpec.inDirectory(dir).members("lb1", "lb2", "lb3").onHosts(hosts);
+      ClusterSpec spec =
+          ClusterSpec.inDirectory(dir).setMemberNames("lb1", "lb2", "lb3").onHosts(hosts);
       try (BackendServers servers = new BackendServers();
           DaemonCluster cluster = spec.addFarm(farm(hosts.get(0), FarmChange::before)).build()) {
         for (Farm.Backend backend : backends(hosts.get(0))) {
@@ -148,7 +149,8 @@ class ChangedFarmTest {
         Map<Client, String> originalBackends = sendClientRequests(pound(leader));
         cluster.awaitSessionCount(FARM, originalBackends.size());
 
-        pound(renamed).configure(withRenamedServices(farm(renamed.host(), FarmChange::before)));
+        pound(renamed)
+            .writeConfigFile(withRenamedServices(farm(renamed.host(), FarmChange::before)));
         pound(renamed).restartAllProcessesAndRereadConfig();
         cluster.awaitThat(
             "the leader names who is not prepared",
@@ -242,7 +244,7 @@ class ChangedFarmTest {
     }
 
     private byte[] key(Farm.Service service, int client) {
-      return PoundProcess.encodeSessionKey(
+      return PoundProcess.encodeSessionKeyAsLatin1(
           PoundTraffic.sessionKey(service.type(), "client" + client, network + (100 + client)));
     }
 
@@ -258,7 +260,7 @@ class ChangedFarmTest {
           if (key.charAt(0) >= ' ') {
             all.put(
                 new Client(listener.port(), service.path(), key),
-                FarmChange.backendName(service.backends().get(session.backend())));
+                FarmChange.backendAddressAndPort(service.backends().get(session.backend())));
           }
         }
         return all;

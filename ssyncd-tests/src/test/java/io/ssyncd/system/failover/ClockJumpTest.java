@@ -6,8 +6,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.system.RecoveryAssertions;
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.AcknowledgedSessions;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.CommittedSessionKeyCollector;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SteadyClientTraffic;
@@ -48,7 +48,7 @@ class ClockJumpTest {
   private DaemonMember leader;
   private DaemonMember follower;
   private final Map<DaemonMember, Duration> offsets = new HashMap<>();
-  private final AcknowledgedSessions acknowledged = new AcknowledgedSessions();
+  private final CommittedSessionKeyCollector acknowledged = new CommittedSessionKeyCollector();
 
   @BeforeEach
   void start() {
@@ -76,11 +76,11 @@ class ClockJumpTest {
   }
 
   private void awaitMoreAcknowledgedSessions() {
-    long before = acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader));
+    long before = acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader));
     cluster.awaitThat(
         "more clients of " + leader.name() + " acknowledged",
         () ->
-            acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader))
+            acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader))
                 >= before + SESSIONS_PER_STEP);
   }
 
@@ -167,7 +167,7 @@ class ClockJumpTest {
     assertThat(RecoveryAssertions.assertRecovered(cluster, acknowledged, clients)).isSameAs(leader);
     // A standby may forward its last sessions after the failover. They reach the new leader's Pound
     // later, so only the sessions acknowledged until now must be there.
-    int acknowledgedBeforeFailover = acknowledged.count();
+    int acknowledgedBeforeFailover = acknowledged.sessionKeyCount();
     leader.simulatePowerLoss();
     DaemonMember successor = cluster.awaitLeader();
     assertThat(successor.pound("f1").sessionCount())

@@ -103,7 +103,7 @@ class FencedWriteTest {
 
   private void startWithKernelTables() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
-    network = BalancerNetwork.of(3);
+    network = BalancerNetwork.createWithBalancers(3);
     for (NetworkNamespace balancer : network.namespaces()) {
       balancer.createRecentTable("A", false);
       balancer.createRecentTable("Z", false);

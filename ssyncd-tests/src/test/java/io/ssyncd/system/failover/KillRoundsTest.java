@@ -57,7 +57,8 @@ class KillRoundsTest extends LoadedClusterFixture {
       restartAllAndAssertRecovery();
       killBothFollowers(startTrafficAndAwaitLeader());
       restartAllAndAssertRecovery();
-      log.info("round {}: {} sessions acknowledged, none lost", round, acknowledged.count());
+      log.info(
+          "round {}: {} sessions acknowledged, none lost", round, acknowledged.sessionKeyCount());
     }
     log.info("kill -9 of the leader to the first session of the next: {}", pauses);
     log.info("kill -9 of a follower to the next session: {}", followerLossPauses);
@@ -78,7 +79,7 @@ class KillRoundsTest extends LoadedClusterFixture {
     cluster.awaitThat(
         SESSIONS_PER_STEP + " more clients of " + leader.name() + " acknowledged",
         () ->
-            acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader))
+            acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader))
                 >= baseline + SESSIONS_PER_STEP);
   }
 
@@ -99,10 +100,12 @@ class KillRoundsTest extends LoadedClusterFixture {
     DaemonMember follower = cluster.followers().get(0);
     long killed = System.nanoTime();
     follower.simulatePowerLoss();
-    long before = acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader));
+    long before = acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader));
     cluster.awaitThat(
         "another client acknowledged",
-        () -> acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader)) > before);
+        () ->
+            acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader))
+                > before);
     followerLossPauses.add(killed, System.nanoTime());
     awaitMoreAcknowledged(leader, before);
   }
@@ -111,7 +114,7 @@ class KillRoundsTest extends LoadedClusterFixture {
     List<DaemonMember> followers = cluster.followers();
     followers.get(0).simulatePowerLoss();
     awaitMoreAcknowledged(
-        leader, acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader)));
+        leader, acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader)));
     followers.get(1).simulatePowerLoss();
     cluster.await(
         "the leader says that it is alone and does not ingest",

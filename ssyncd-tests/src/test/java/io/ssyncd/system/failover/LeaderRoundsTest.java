@@ -36,7 +36,7 @@ class LeaderRoundsTest {
       for (int round = 0; round < ROUNDS; round++) {
         DaemonMember leader = cluster.awaitLeader();
         leader.pound("f1").simulateClientRequests("round-" + round + "-", SESSIONS);
-        cluster.awaitConvergence();
+        cluster.awaitSameReplicatedStateOnRunningMembers();
         cluster.awaitThat(
             "all of this round is held",
             () ->
@@ -52,7 +52,7 @@ class LeaderRoundsTest {
         assertThat(keys(successor)).as("round %d", round).containsAll(replicatedSessions);
         leader.pound("f1").start();
         leader.start();
-        cluster.awaitConvergence();
+        cluster.awaitSameReplicatedStateOnRunningMembers();
       }
     }
   }

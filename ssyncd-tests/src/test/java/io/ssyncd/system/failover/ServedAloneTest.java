@@ -45,7 +45,7 @@ class ServedAloneTest {
   @BeforeEach
   void start() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
-    network = BalancerNetwork.of(3);
+    network = BalancerNetwork.createWithBalancers(3);
     cluster =
         ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())

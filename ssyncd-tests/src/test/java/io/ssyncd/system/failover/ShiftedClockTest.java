@@ -49,7 +49,7 @@ class ShiftedClockTest {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     String problem = DaemonCluster.movableClocksUnavailableReason().orElse("");
     assumeTrue(problem.isEmpty(), "NOT TESTED: clocks that are off: " + problem);
-    network = BalancerNetwork.of(3);
+    network = BalancerNetwork.createWithBalancers(3);
     for (NetworkNamespace balancer : network.namespaces()) {
       balancer.createRecentTable("T4", false);
     }

@@ -6,8 +6,8 @@ import static org.awaitility.Awaitility.await;
 import io.ssyncd.system.Farms;
 import io.ssyncd.system.RecoveryAssertions;
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.AcknowledgedSessions;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.CommittedSessionKeyCollector;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SteadyClientTraffic;
@@ -39,7 +39,7 @@ class SuspendedFollowerTest {
                 .useProductionElectionTimeout()
                 .addFarm("f1", Farms.LONG_TTL)
                 .build();
-        AcknowledgedSessions acknowledged = new AcknowledgedSessions()) {
+        CommittedSessionKeyCollector acknowledged = new CommittedSessionKeyCollector()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       DaemonMember follower = cluster.followers().get(0);
       acknowledged.startCollectingCommittedKeys(cluster);
@@ -51,7 +51,7 @@ class SuspendedFollowerTest {
           .atMost(3 * SUSPENDED_SECONDS, SECONDS)
           .until(
               () ->
-                  acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader))
+                  acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader))
                       >= CLIENTS_PER_SECOND * SUSPENDED_SECONDS);
 
       long resumed = System.nanoTime();
@@ -60,7 +60,7 @@ class SuspendedFollowerTest {
       log.info(
           "equal {} ms after SIGCONT, with {} sessions",
           (System.nanoTime() - resumed) / 1_000_000,
-          acknowledged.count());
+          acknowledged.sessionKeyCount());
     }
   }
 }

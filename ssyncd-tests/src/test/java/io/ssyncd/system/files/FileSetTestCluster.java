@@ -69,7 +69,7 @@ final class FileSetTestCluster implements AutoCloseable {
       Path dir, List<String> names, boolean vip, String... fileSetSettings) throws Exception {
     Path path = Files.createDirectory(dir.resolve(SET));
     CheckAndReloadControl.writeScripts(dir, path);
-    BalancerNetwork network = BalancerNetwork.of(names.size());
+    BalancerNetwork network = BalancerNetwork.createWithBalancers(names.size());
     try {
       List<Host> hosts = new ArrayList<>();
       for (int i = 0; i < names.size(); i++) {
@@ -93,7 +93,7 @@ final class FileSetTestCluster implements AutoCloseable {
                   String.join("\n", fileSetSettings));
       ClusterSpec spec =
           ClusterSpec.inDirectory(dir)
-              .members(names.toArray(String[]::new))
+              .setMemberNames(names.toArray(String[]::new))
               .onHosts(hosts)
               .enableTls()
               .addConfigLine(set);

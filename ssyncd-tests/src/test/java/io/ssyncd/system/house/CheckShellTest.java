@@ -25,7 +25,7 @@ class CheckShellTest {
 
   @BeforeEach
   void exemptOneScript() throws IOException {
-    assumeTrue(ExternalCommand.find("shellcheck").isPresent(), "ShellCheck is installed");
+    assumeTrue(ExternalCommand.findExecutable("shellcheck").isPresent(), "ShellCheck is installed");
     write("build/shellcheck-exempt.txt", "scripts/old\n");
   }
 

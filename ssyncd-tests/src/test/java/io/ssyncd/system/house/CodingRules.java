@@ -141,7 +141,7 @@ final class CodingRules {
             "BtrfsDriver",
             "DelayedSubvolumeDeleter",
             "SnapshotSaveCommand",
-            "StagedTree",
+            "VersionStagingDirectory",
             "CrashSafeSnapshot",
             "ZfsPreservedCopies");
   }

@@ -48,7 +48,7 @@ class KeepalivedExamplesTest {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
     run = dir.resolve("run");
-    network = BalancerNetwork.of(1);
+    network = BalancerNetwork.createWithBalancers(1);
     keepalived = new KeepalivedProcess(network.namespaces().get(0), dir.resolve("keepalived"));
   }
 
@@ -78,7 +78,9 @@ class KeepalivedExamplesTest {
             .toList();
     assertThat(commands).isNotEmpty();
     commands.forEach(command -> ExternalCommand.run(List.of(command.split(" "))).assertSuccess());
-    keepalived.configure(example.replace(" process ssyncd\n", " process " + NAME + "\n")).start();
+    keepalived
+        .writeConfigFile(example.replace(" process ssyncd\n", " process " + NAME + "\n"))
+        .start();
     await()
         .atMost(Duration.ofSeconds(30))
         .until(() -> keepalived.readLog().contains("Startup complete"));

@@ -43,7 +43,12 @@ final class KeepalivedOnlyCluster implements AutoCloseable {
 
     boolean holdsVip() {
       try {
-        Path routes = Path.of("/proc", Long.toString(namespace.pid()), "net", "fib_trie");
+        Path routes =
+            Path.of(
+                "/proc",
+                Long.toString(namespace.pidOfProcessHoldingNamespaceOpen()),
+                "net",
+                "fib_trie");
         return Files.readString(routes).contains(" 10.0.0.100\n");
       } catch (IOException e) {
         throw new UncheckedIOException(e);
@@ -63,7 +68,7 @@ final class KeepalivedOnlyCluster implements AutoCloseable {
     Path sleeper = directory.resolve(name);
     Files.copy(Path.of("/bin/sleep"), sleeper, StandardCopyOption.COPY_ATTRIBUTES);
     daemon = new ProcessBuilder(sleeper.toString(), "3600").start();
-    network = BalancerNetwork.of(count);
+    network = BalancerNetwork.createWithBalancers(count);
     String text =
         Files.readString(VipCluster.EXAMPLES.resolve(example))
             .replace(" process ssyncd\n", " process " + name + "\n");
@@ -85,7 +90,7 @@ final class KeepalivedOnlyCluster implements AutoCloseable {
             .replace(" priority 103\n", " priority " + (103 - number) + "\n");
     return new Host(
         namespace,
-        new KeepalivedProcess(namespace, own).configure(text).start(),
+        new KeepalivedProcess(namespace, own).writeConfigFile(text).start(),
         own.resolve("ready"),
         new PoundHttpSimulator(network.hosts().get(number), pound));
   }

@@ -82,7 +82,7 @@ class KeepalivedTest {
         "leadership-follows-vip.conf"
       })
   void examplesPassKeepalivedConfigCheck(String example) throws Exception {
-    try (BalancerNetwork network = BalancerNetwork.of(1)) {
+    try (BalancerNetwork network = BalancerNetwork.createWithBalancers(1)) {
       String text = Files.readString(VipCluster.EXAMPLES.resolve(example));
       Path file = dir.resolve(example);
       Files.writeString(file, KeepalivedExample.installSsyncdAliveScriptAndUpdateConfig(text, dir));

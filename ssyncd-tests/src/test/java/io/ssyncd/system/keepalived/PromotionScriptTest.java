@@ -48,7 +48,7 @@ class PromotionScriptTest {
   void legacyFailoverScriptWorksUnmodified() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     Farm farm = Farm.ofSpec("f1", Farms.LONG_TTL);
-    try (BalancerNetwork network = BalancerNetwork.of(2);
+    try (BalancerNetwork network = BalancerNetwork.createWithBalancers(2);
         PairHost first =
             PairHost.inNamespace(dir.resolve("a"), network.namespaces().get(0).name());
         PairHost second =

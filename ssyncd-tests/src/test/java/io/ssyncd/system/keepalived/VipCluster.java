@@ -52,7 +52,7 @@ public final class VipCluster implements AutoCloseable {
 
   VipCluster(Path directory, KeepalivedExample example, String... lines) throws Exception {
     this.example = example;
-    this.network = BalancerNetwork.of(3);
+    this.network = BalancerNetwork.createWithBalancers(3);
     for (NetworkNamespace balancer : network.namespaces()) {
       balancer.createRecentTable(TABLE, false);
     }
@@ -123,14 +123,18 @@ public final class VipCluster implements AutoCloseable {
    * the next start or reload.
    */
   void configureKeepalived(DaemonMember member, int priority) {
-    keepalived(member).configure(example.buildConfigText(member, priority));
+    keepalived(member).writeConfigFile(example.buildConfigText(member, priority));
   }
 
   /** Returns whether the VIP is configured in the member's network namespace. */
   boolean holdsVip(DaemonMember member) {
     try {
       Path tables =
-          Path.of("/proc", Long.toString(network.namespaceOf(member).pid()), "net", "fib_trie");
+          Path.of(
+              "/proc",
+              Long.toString(network.namespaceOf(member).pidOfProcessHoldingNamespaceOpen()),
+              "net",
+              "fib_trie");
       return Files.readString(tables).contains(" " + VIP + "\n");
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -217,14 +221,14 @@ public final class VipCluster implements AutoCloseable {
    */
   public void crashHost(DaemonMember member) throws Exception {
     List<String> kill = new ArrayList<>(List.of("kill", "-9"));
-    kill.add(Long.toString(member.daemon().pid()));
+    kill.add(Long.toString(member.daemonProcess().pid()));
     kill.add(Long.toString(member.pound(FARM).process().pid()));
     kill.add(Long.toString(poundHttpListener(member).pid()));
     keepalived(member).pids().forEach(pid -> kill.add(Long.toString(pid)));
     // Do not wait for the processes to exit, because the test observes the failover from this
     // moment on.
     ExternalCommand.run(kill).assertSuccess();
-    network.isolate(member);
+    network.disconnectFromNetwork(member);
   }
 
   /**
@@ -241,7 +245,7 @@ public final class VipCluster implements AutoCloseable {
     Files.writeString(host.recentTablesDirectory().resolve(TABLE), "/");
     Files.deleteIfExists(member.keepalivedTrackFile());
     Files.deleteIfExists(KeepalivedExample.notifyFifoPath(member));
-    network.reconnect(member);
+    network.reconnectToNetwork(member);
     poundHttpListener(member).close();
     startPound(member);
     member.start();

@@ -74,7 +74,8 @@ class VipMovementTest {
     boolean follows = gate.equals(FOLLOW_VIP);
     String file = follows ? "leadership-follows-vip.conf" : "vip-follows-leader.conf";
     String text = Files.readString(VipCluster.EXAMPLES.resolve(file));
-    text = gate.equals("priority") ? KeepalivedExample.lowerVrrpPriorityWhenNotReady(text) : text;
+    text =
+        gate.equals("priority") ? KeepalivedExample.withLowerVrrpPriorityWhenNotReady(text) : text;
     text =
         heartbeat
             ? text

@@ -45,7 +45,8 @@ class NewKindTest {
   }
 
   private DaemonCluster cluster() throws Exception {
-    ClusterSpec spec = ClusterSpec.inDirectory(dir).members("lb1", "lb2", "w1").markAsWitness("w1");
+    ClusterSpec spec =
+        ClusterSpec.inDirectory(dir).setMemberNames("lb1", "lb2", "w1").markAsWitness("w1");
     spec.setEnvironmentVariable("SSYNCD_JAVA_OPTS", SMALL_FILES);
     for (String balancer : List.of("lb1", "lb2")) {
       Path files = Files.createDirectories(dir.resolve("lines-" + balancer));

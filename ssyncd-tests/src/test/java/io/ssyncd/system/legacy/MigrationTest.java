@@ -147,7 +147,7 @@ class MigrationTest {
                   UnpackedDistribution.currentBuild().ssyncdPath().toString(),
                   "--check",
                   "--config",
-                  member.config().toString()))
+                  member.configFile().toString()))
           .assertSuccess();
     } else if (command.endsWith("--follow")) {
       assertThat(command).isEqualTo("ssyncdctl import " + legacyMasterAddress + " --follow");

@@ -36,7 +36,7 @@ class ChangingMembersTest {
   private ClusterSpec specWithThreeOfFourMembers() {
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
-            .members("lb1", "lb2", "lb3", "lb4")
+            .setMemberNames("lb1", "lb2", "lb3", "lb4")
             .addFarm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
       spec.overrideMemberListInConfigOf(name, FIRST);
@@ -78,14 +78,15 @@ class ChangingMembersTest {
               .await("lb4 says that it is no member", () -> warning(fourth, "not-a-member"))
               .path("text")
               .asText();
-      assertThat(text).contains("ssyncdctl member add lb4 " + fourth.address());
+      assertThat(text).contains("ssyncdctl member add lb4 " + fourth.raftHostAndPort());
       assertThat(fourth.hasWarning("no-quorum")).as("advice to bring members back").isFalse();
       assertNonMemberIsLoggedAndIgnored(cluster, leader, fourth);
       assertThat(fourth.runCtl("status").exitCode()).isEqualTo(2);
-      assertThat(fourth.runCtl("member", "add", "lb4", fourth.address()).exitCode()).isEqualTo(75);
+      assertThat(fourth.runCtl("member", "add", "lb4", fourth.raftHostAndPort()).exitCode())
+          .isEqualTo(75);
 
       DaemonMember queried = cluster.member("lb1");
-      queried.runCtl("member", "add", "lb4", fourth.address()).assertSuccess();
+      queried.runCtl("member", "add", "lb4", fourth.raftHostAndPort()).assertSuccess();
 
       cluster.awaitSessionCount("f1", 1000);
       for (DaemonMember member : cluster.members()) {
@@ -95,7 +96,7 @@ class ChangingMembersTest {
       }
       assertThat(fourth.hasWarning("not-a-member")).isFalse();
       assertThat(warning(queried, "members-differ").orElseThrow().path("text").asText())
-          .contains("lb4 at " + fourth.address() + " is missing");
+          .contains("lb4 at " + fourth.raftHostAndPort() + " is missing");
       assertThat(warning(fourth, "members-differ").orElseThrow().path("text").asText())
           .contains("lb1")
           .contains("lb3");
@@ -151,7 +152,7 @@ class ChangingMembersTest {
       leader.runCtl("member", "remove", dead.name()).assertSuccess();
       leader.pound("f1").simulateClientRequests("removed-", 500);
       dead.deleteDataDirectory();
-      leader.runCtl("member", "add", dead.name(), dead.address()).assertSuccess();
+      leader.runCtl("member", "add", dead.name(), dead.raftHostAndPort()).assertSuccess();
       dead.start();
       leader.pound("f1").simulateClientRequests("added-", 500);
       cluster.awaitSessionCount("f1", 2000);
@@ -216,7 +217,8 @@ class ChangingMembersTest {
     ExternalCommand.Result none = queried.runCtl("member", "remove", unknown.name());
     assertThat(none.exitCode()).isEqualTo(64);
     assertThat(none.stderr()).contains("lb4", "not a member");
-    ExternalCommand.Result taken = queried.runCtl("member", "add", "lb4", queried.address());
+    ExternalCommand.Result taken =
+        queried.runCtl("member", "add", "lb4", queried.raftHostAndPort());
     assertThat(taken.exitCode()).isEqualTo(64);
     assertThat(taken.stderr()).contains("the address of " + queried.name());
   }

@@ -34,7 +34,7 @@ class LostMajorityTest {
       cluster.awaitSessionCount("f1", 100);
       List<DaemonMember> followers = cluster.followers();
 
-      followers.forEach(follower -> follower.daemon().suspend());
+      followers.forEach(follower -> follower.daemonProcess().suspend());
       try {
         cluster.awaitThat(
             "the leader says that it has no majority",
@@ -58,7 +58,7 @@ class LostMajorityTest {
         assertThat(leader.status().orElseThrow().path("sessions").path("http").path("f1").asInt())
             .isEqualTo(100);
       } finally {
-        followers.forEach(follower -> follower.daemon().resume());
+        followers.forEach(follower -> follower.daemonProcess().resume());
       }
 
       DaemonMember next = cluster.awaitLeader();

@@ -47,7 +47,7 @@ class OneWayFaultTest {
   @BeforeEach
   void start() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
-    network = BalancerNetwork.of(3);
+    network = BalancerNetwork.createWithBalancers(3);
     cluster =
         ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
@@ -135,7 +135,7 @@ class OneWayFaultTest {
     followers.remove(leader);
     follower = followers.get(0);
     other = followers.get(1);
-    port = leader.address().substring(leader.address().lastIndexOf(':') + 1);
+    port = leader.raftHostAndPort().substring(leader.raftHostAndPort().lastIndexOf(':') + 1);
     term = term(leader);
   }
 

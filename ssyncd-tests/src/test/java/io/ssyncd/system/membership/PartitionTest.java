@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.ssyncd.system.Farms;
 import io.ssyncd.system.RecoveryAssertions;
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.AcknowledgedSessions;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.CommittedSessionKeyCollector;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
@@ -38,7 +38,8 @@ class PartitionTest {
   private static final int SOME = 50;
 
   @TempDir static Path dir;
-  private static final AcknowledgedSessions acknowledged = new AcknowledgedSessions();
+  private static final CommittedSessionKeyCollector acknowledged =
+      new CommittedSessionKeyCollector();
   private static BalancerNetwork network;
   private static DaemonCluster cluster;
   private static SteadyClientTraffic clients;
@@ -48,7 +49,7 @@ class PartitionTest {
   @BeforeAll
   static void start() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
-    network = BalancerNetwork.of(3);
+    network = BalancerNetwork.createWithBalancers(3);
     cluster =
         ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
@@ -85,11 +86,11 @@ class PartitionTest {
 
   /** Waits until {@link #SOME} more sessions of the member's clients have been committed. */
   private void awaitAcknowledged(DaemonMember member) {
-    long before = acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(member));
+    long before = acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(member));
     cluster.awaitThat(
         SOME + " more clients of " + member.name() + " acknowledged",
         () ->
-            acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(member))
+            acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(member))
                 >= before + SOME);
   }
 
@@ -102,7 +103,7 @@ class PartitionTest {
                     one ->
                         isIngesting(one)
                             && acknowledged.countKeysWithPrefix(
-                                    clients.currentSessionKeyPrefix(one))
+                                    clients.sessionKeyPrefixOfLatestTraffic(one))
                                 >= SOME)
                 .findFirst());
   }
@@ -114,7 +115,7 @@ class PartitionTest {
   @Test
   void isolatedLeaderStopsIngestingAndReportsNoQuorum() throws Exception {
     long cut = System.nanoTime();
-    network.isolate(leader);
+    network.disconnectFromNetwork(leader);
     cluster.awaitThat("the leader does not ingest any more", () -> !isIngesting(leader));
     log.info(
         "cut off, the leader stopped ingesting after {} ms; the election time-out is 500 ms",
@@ -126,7 +127,7 @@ class PartitionTest {
     DaemonMember successor = awaitSuccessor();
     assertThat(acknowledged.countKeysWithPrefix("alone-")).isZero();
 
-    network.reconnect(leader);
+    network.reconnectToNetwork(leader);
 
     cluster.awaitThat(
         "its sessions are merged", () -> acknowledged.countKeysWithPrefix("alone-") == SOME);

@@ -44,7 +44,7 @@ class RecentEntryRemovalTest {
   @BeforeAll
   static void start() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
-    network = BalancerNetwork.of(3);
+    network = BalancerNetwork.createWithBalancers(3);
     for (NetworkNamespace balancer : network.namespaces()) {
       balancer.addLoopbackAddress(CLIENT);
       addIptablesRule(
@@ -72,7 +72,7 @@ class RecentEntryRemovalTest {
   @BeforeEach
   void startAllMembers() {
     leader = cluster.start().awaitLeader();
-    cluster.awaitConvergence();
+    cluster.awaitSameReplicatedStateOnRunningMembers();
   }
 
   @AfterAll
@@ -144,7 +144,7 @@ class RecentEntryRemovalTest {
     assertThat(containsClient(leader, "BANNED")).isTrue();
 
     leader.start();
-    cluster.awaitConvergence();
+    cluster.awaitSameReplicatedStateOnRunningMembers();
     leader.runCtl("switch", "master").assertSuccess();
     cluster.awaitThat(
         "it collects", () -> FarmStatusJson.of(leader, "*").path("ingesting").asBoolean());

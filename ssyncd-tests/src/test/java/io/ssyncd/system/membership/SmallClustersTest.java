@@ -29,7 +29,7 @@ class SmallClustersTest {
   void survivorOfTwoMemberClusterRestoresSessionsWithoutQuorum() throws IOException {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir)
-            .members("lb1", "lb2")
+            .setMemberNames("lb1", "lb2")
             .addFarm("f1", Farms.ONE_SERVICE)
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
@@ -61,7 +61,7 @@ class SmallClustersTest {
   void witnessIsReportedAsWitnessAndDoesNotBecomeLeader() throws IOException {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir)
-            .members("lb1", "lb2", "w1")
+            .setMemberNames("lb1", "lb2", "w1")
             .markAsWitness("w1")
             .addFarm("f1", Farms.ONE_SERVICE)
             .build()) {

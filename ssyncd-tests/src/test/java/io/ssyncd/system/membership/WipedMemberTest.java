@@ -47,7 +47,7 @@ class WipedMemberTest {
         cluster.awaitSessionCount("f1", held);
       }
       DaemonMember emptied = cluster.followers().get(0);
-      final JsonNode before = cluster.awaitConvergence();
+      final JsonNode before = cluster.awaitSameReplicatedStateOnRunningMembers();
       emptied.kill();
       emptied.deleteDataDirectory();
 
@@ -87,7 +87,7 @@ class WipedMemberTest {
       damaged.kill();
       final Path log = deleteLogAndSnapshots(damaged);
 
-      assertThat(damaged.start().daemon().awaitExit()).isEqualTo(CONFIGURATION);
+      assertThat(damaged.start().daemonProcess().awaitExit()).isEqualTo(CONFIGURATION);
       String recoveryCommand = "mv " + log + " " + log + ".damaged";
       assertThat(damaged.readDaemonLog())
           .contains("acknowledged index", "lost data", recoveryCommand);

@@ -62,12 +62,12 @@ class NftExpiryFailoverTest {
   void failoverRoughlyPreservesRemainingTtlOfClients() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     log.info("seed {}", seed);
-    try (BalancerNetwork network = BalancerNetwork.of(3);
+    try (BalancerNetwork network = BalancerNetwork.createWithBalancers(3);
         L4Farm farm = L4Farm.create(network.namespaces().subList(0, 2));
         DaemonCluster cluster =
             ClusterSpec.inDirectory(dir)
                 .onHosts(network.hosts())
-                .members("lb1", "lb2", "w1")
+                .setMemberNames("lb1", "lb2", "w1")
                 .markAsWitness("w1")
                 .addConfigLine("promotion.vip = [\"10.0.0.100\"]")
                 .addConfigLine(NftExample.section())

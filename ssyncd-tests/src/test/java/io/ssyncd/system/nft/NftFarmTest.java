@@ -53,7 +53,7 @@ class NftFarmTest {
   void createFarm() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     log.info("seed {}", seed);
-    network = BalancerNetwork.of(3);
+    network = BalancerNetwork.createWithBalancers(3);
     farm = L4Farm.create(network.namespaces().subList(0, 2));
   }
 
@@ -216,7 +216,7 @@ class NftFarmTest {
   private ClusterSpec spec() {
     return ClusterSpec.inDirectory(dir)
         .onHosts(network.hosts())
-        .members("lb1", "lb2", "w1")
+        .setMemberNames("lb1", "lb2", "w1")
         .markAsWitness("w1")
         .addConfigLine("promotion.vip = [\"10.0.0.100\"]");
   }

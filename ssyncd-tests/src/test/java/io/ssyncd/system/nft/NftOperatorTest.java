@@ -46,7 +46,7 @@ class NftOperatorTest {
   @BeforeAll
   static void start() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
-    network = BalancerNetwork.of(3);
+    network = BalancerNetwork.createWithBalancers(3);
     for (NetworkNamespace balancer : network.namespaces()) {
       L4Farm.loadNftRules(balancer, NftExample.RULES);
       balancer.run("nft", "add table ip kube");

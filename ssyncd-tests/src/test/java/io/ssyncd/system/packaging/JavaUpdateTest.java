@@ -51,7 +51,7 @@ class JavaUpdateTest {
     }
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
-            .members("lb1", "w")
+            .setMemberNames("lb1", "w")
             .markAsWitness("w")
             .enableTls()
             .addConfigLine("files.sets.web { path = \"%s\", collect = by-hand }".formatted(set))

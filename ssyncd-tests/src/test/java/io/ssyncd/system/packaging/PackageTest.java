@@ -30,7 +30,7 @@ class PackageTest {
   @BeforeAll
   static void bootstrapDebian() throws IOException {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes a Debian");
-    assumeTrue(ExternalCommand.find("mmdebstrap").isPresent(), "there is an mmdebstrap");
+    assumeTrue(ExternalCommand.findExecutable("mmdebstrap").isPresent(), "there is an mmdebstrap");
     dir = Files.createTempDirectory("debian");
     bare = List.of(DebianHost.bootstrapBaseLayer(dir.resolve("bare")));
   }

@@ -82,7 +82,7 @@ final class PackagedCluster implements AutoCloseable {
     DebianPackage newer = built.buildNewerVersion(dir.resolve("newer.deb"));
     List<Path> fetched = layersAfterRunning(dir.resolve("fetched"), bare, FETCH);
     List<Path> prepared = layersAfterRunning(dir.resolve("prepared"), fetched, PREPARE);
-    network = BalancerNetwork.of(3);
+    network = BalancerNetwork.createWithBalancers(3);
     for (Host at : network.hosts()) {
       String name = "lb" + (hosts.size() + 1);
       List<Path> below = hosts.isEmpty() ? fetched : prepared;

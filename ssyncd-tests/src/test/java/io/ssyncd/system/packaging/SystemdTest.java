@@ -32,7 +32,7 @@ class SystemdTest {
         DaemonCluster cluster = spec.build()) {
       cluster.start("lb1");
       assertThat(systemd.receive()).contains("STATUS=starting").doesNotContain("READY=1");
-      assertThat(systemd.receiveUntil("READY=1")).contains("WATCHDOG=1");
+      assertThat(systemd.receiveUntilDatagramContains("READY=1")).contains("WATCHDOG=1");
       DaemonMember lonely = cluster.member("lb1");
       assertThat(lonely.status().orElseThrow().path("quorum").asBoolean()).isFalse();
 
@@ -40,10 +40,10 @@ class SystemdTest {
       DaemonMember leader = cluster.awaitLeader();
       String does =
           leader == lonely ? "Leader, in state INGESTING" : "Follower of " + leader.name();
-      assertThat(systemd.receiveUntil("STATUS=" + does)).doesNotContain("READY=1");
+      assertThat(systemd.receiveUntilDatagramContains("STATUS=" + does)).doesNotContain("READY=1");
 
       assertThat(lonely.stop()).isIn(0, 143);
-      assertThat(systemd.receiveUntil("STOPPING=1")).contains("STATUS=stopping");
+      assertThat(systemd.receiveUntilDatagramContains("STOPPING=1")).contains("STATUS=stopping");
     }
   }
 }

@@ -59,7 +59,7 @@ final class TutorialHosts implements AutoCloseable {
       base.run(PREPARE).assertSuccess();
       layers = base.layers();
     }
-    network = BalancerNetwork.of(NAMES.size());
+    network = BalancerNetwork.createWithBalancers(NAMES.size());
     for (int i = 0; i < NAMES.size(); i++) {
       NetworkNamespace namespace = network.namespaces().get(i);
       namespace.run("ip", "-4", "addr", "flush", "dev", "eth0");

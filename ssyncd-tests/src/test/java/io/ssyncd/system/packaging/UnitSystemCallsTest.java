@@ -24,7 +24,9 @@ class UnitSystemCallsTest {
 
   @Test
   void systemdUnitAllowsHooksToPingButNotToChangeUser() throws IOException {
-    assumeTrue(ExternalCommand.find("systemd-analyze").isPresent(), "systemd-analyze is installed");
+    assumeTrue(
+        ExternalCommand.findExecutable("systemd-analyze").isPresent(),
+        "systemd-analyze is installed");
     Set<String> allowed = new HashSet<>();
     for (String filter : values("SystemCallFilter=")) {
       Set<String> calls = expand(List.of(filter.replace("~", "").split(" ")));

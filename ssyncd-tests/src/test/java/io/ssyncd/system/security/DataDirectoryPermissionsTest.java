@@ -30,12 +30,12 @@ class DataDirectoryPermissionsTest {
 
   @Test
   void dataFilesArePrivateDespiteUmaskZeroAndWorldReadableDirectory() throws Exception {
-    try (DaemonCluster cluster = ClusterSpec.inDirectory(dir).members("lb1").build()) {
+    try (DaemonCluster cluster = ClusterSpec.inDirectory(dir).setMemberNames("lb1").build()) {
       DaemonMember member = cluster.members().get(0);
       Files.createDirectories(member.dataDirectory());
       Files.setAttribute(member.dataDirectory(), "unix:mode", 0755);
       Path log = dir.resolve("open.log");
-      try (DaemonProcess daemon = DaemonProcess.start(UMASK, member.config(), Map.of(), log)) {
+      try (DaemonProcess daemon = DaemonProcess.start(UMASK, member.configFile(), Map.of(), log)) {
         cluster.awaitThat(
             "it leads", () -> member.runCtl("show", "mode").stdout().equals("master\n"));
 

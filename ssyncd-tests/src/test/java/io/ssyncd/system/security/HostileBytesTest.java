@@ -64,7 +64,7 @@ class HostileBytesTest {
     assertThat(cluster.runningMembers()).hasSize(3);
     assertThat(leader.runCtl("start", "http", "f9").assertSuccess().stdout())
         .contains("http farm added");
-    cluster.awaitConvergence();
+    cluster.awaitSameReplicatedStateOnRunningMembers();
     assertThat(cluster.awaitLeader()).isSameAs(leader);
     assertThat(termOf(leader)).isEqualTo(term);
     assertThat(leader.status().orElseThrow().path("quorum").asBoolean()).isTrue();
@@ -110,11 +110,11 @@ class HostileBytesTest {
       }
       assertThat(leader.runCtl("start", "http", "f8").assertSuccess().stdout())
           .contains("http farm");
-      cluster.awaitConvergence();
+      cluster.awaitSameReplicatedStateOnRunningMembers();
       DaemonMember back = cluster.followers().get(0);
       back.kill();
       back.start();
-      cluster.awaitConvergence();
+      cluster.awaitSameReplicatedStateOnRunningMembers();
     } finally {
       for (Socket connection : connections) {
         connection.close();
@@ -124,13 +124,13 @@ class HostileBytesTest {
 
   @Test
   void hugeLengthFieldsDoNotExhaustMemory() throws IOException {
-    long before = leader.daemon().residentKb();
+    long before = leader.daemonProcess().residentKb();
     for (int i = 0; i < 20; i++) {
       byte[] lengths = new byte[4096];
       java.util.Arrays.fill(lengths, (byte) 0x7f);
       send(leader, lengths);
     }
-    assertThat(leader.daemon().residentKb()).isLessThan(before + 100_000);
+    assertThat(leader.daemonProcess().residentKb()).isLessThan(before + 100_000);
   }
 
   @Test
@@ -178,7 +178,7 @@ class HostileBytesTest {
           .doesNotContain("OTHERS");
       assertThat(Files.getPosixFilePermissions(member.controlSocket().getParent()).toString())
           .doesNotContain("OTHERS");
-      assertThat(ListeningSockets.of(member.daemon().pid()))
+      assertThat(ListeningSockets.of(member.daemonProcess().pid()))
           .as("TCP and UDP sockets of %s", member.name())
           .containsExactly("tcp " + member.host().address() + ":" + Host.PORT);
     }

@@ -42,8 +42,8 @@ class KeyFileTest {
       order.add(leader);
       for (DaemonMember member : order) {
         Files.writeString(
-            member.config(),
-            Files.readString(member.config()) + "ssyncd.cluster.key-file = \"" + key + "\"\n");
+            member.configFile(),
+            Files.readString(member.configFile()) + "ssyncd.cluster.key-file = \"" + key + "\"\n");
         assertThat(checkConfig(member).exitCode()).isZero();
         member.stop();
         member.start();
@@ -76,6 +76,6 @@ class KeyFileTest {
             UnpackedDistribution.currentBuild().ssyncdPath().toString(),
             "--check",
             "--config",
-            member.config().toString()));
+            member.configFile().toString()));
   }
 }

@@ -35,7 +35,7 @@ class TlsMembersTest {
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
             .enableTls()
-            .members("lb1", "lb2", "lb3", "lb4")
+            .setMemberNames("lb1", "lb2", "lb3", "lb4")
             .overrideMemberListInConfigOf("lb4", "lb4", "lb2")
             .addFarm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
@@ -53,7 +53,7 @@ class TlsMembersTest {
 
       DaemonMember fourth = cluster.member("lb4");
       issueCertificate(fourth);
-      leader.runCtl("member", "add", "lb4", fourth.address()).assertSuccess();
+      leader.runCtl("member", "add", "lb4", fourth.raftHostAndPort()).assertSuccess();
       fourth.start();
       cluster.awaitSessionCount("f1", SESSIONS);
       cluster.awaitThat("four vote", () -> countReachableVoters(leader) == 4);
@@ -64,7 +64,7 @@ class TlsMembersTest {
       leader.runCtl("member", "remove", dead.name()).assertSuccess();
       dead.deleteDataDirectory();
       issueCertificate(dead);
-      leader.runCtl("member", "add", dead.name(), dead.address()).assertSuccess();
+      leader.runCtl("member", "add", dead.name(), dead.raftHostAndPort()).assertSuccess();
       dead.start();
       cluster.awaitThat("four vote again", () -> countReachableVoters(leader) == 4);
       leader.pound("f1").simulateClientRequests("after-", 100);

@@ -128,12 +128,12 @@ class TlsTest {
 
   @Test
   void startupRejectsCertificateOfAnotherMember() {
-    try (DaemonCluster cluster = spec().members("lb1", "lb2").build()) {
+    try (DaemonCluster cluster = spec().setMemberNames("lb1", "lb2").build()) {
       DaemonMember member = cluster.member("lb1");
       member.replaceInConfigFile("/lb1.crt", "/lb2.crt");
       member.replaceInConfigFile("/lb1.key", "/lb2.key");
 
-      assertThat(member.start().daemon().awaitExit()).isEqualTo(CONFIGURATION);
+      assertThat(member.start().daemonProcess().awaitExit()).isEqualTo(CONFIGURATION);
       assertThat(member.readDaemonLog())
           .contains("ssyncd.cluster.tls.certificate " + tlsDir().resolve("lb2.crt"))
           .containsPattern("ssyncd://test/lb2.* ssyncd://test/lb1");

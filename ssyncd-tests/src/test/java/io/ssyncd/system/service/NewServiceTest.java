@@ -36,7 +36,7 @@ class NewServiceTest {
   private DaemonCluster cluster() throws Exception {
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
-            .members("lb1", "lb2", "w1")
+            .setMemberNames("lb1", "lb2", "w1")
             .markAsWitness("w1")
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", pluginJavaOptions());
     for (String member : List.of("lb1", "lb2", "w1")) {

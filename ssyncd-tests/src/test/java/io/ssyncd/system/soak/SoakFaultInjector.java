@@ -67,12 +67,13 @@ final class SoakFaultInjector {
         schedule(DEAD, victim::start);
       }
       case SUSPEND -> {
-        victim.daemon().suspend();
+        victim.daemonProcess().suspend();
         suspended = Optional.of(victim);
         schedule(SUSPENDED, () -> resume(victim));
       }
       case RESTART -> {
-        ExternalCommand.run(List.of("kill", Long.toString(victim.daemon().pid()))).assertSuccess();
+        ExternalCommand.run(List.of("kill", Long.toString(victim.daemonProcess().pid())))
+            .assertSuccess();
         schedule(Duration.ZERO, () -> startWhenDead(victim));
       }
       case TRANSFER ->
@@ -114,7 +115,7 @@ final class SoakFaultInjector {
   }
 
   private void resume(DaemonMember victim) {
-    victim.daemon().resume();
+    victim.daemonProcess().resume();
     suspended = Optional.empty();
   }
 
@@ -151,7 +152,8 @@ final class SoakFaultInjector {
       }
     }
     if (due.isEmpty() && cluster.runningMembers().size() < cluster.members().size()) {
-      throw new AssertionError("a daemon ended by itself" + cluster.describe());
+      throw new AssertionError(
+          "a daemon ended by itself" + cluster.describeMemberStatusesAndLogTails());
     }
   }
 

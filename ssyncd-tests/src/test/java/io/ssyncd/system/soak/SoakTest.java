@@ -133,7 +133,11 @@ class SoakTest {
       injectFaultAfterMarkersCommit(leader.get());
     }
     assertThat(Duration.ofNanos(late))
-        .withFailMessage(() -> "not whole after a fault: " + monitor.report() + cluster.describe())
+        .withFailMessage(
+            () ->
+                "not whole after a fault: "
+                    + monitor.report()
+                    + cluster.describeMemberStatusesAndLogTails())
         .isLessThan(RECOVERY);
     if (recovered && System.nanoTime() - nextSample >= 0 && sampling.isDone()) {
       sample();
@@ -162,7 +166,8 @@ class SoakTest {
     long seconds = Duration.ofNanos(System.nanoTime() - start).toSeconds();
     String leader = monitor.leader().orElse("");
     record Taken(DaemonMember member, long pid) {}
-    var processes = cluster.members().stream().map(m -> new Taken(m, m.daemon().pid())).toList();
+    var processes =
+        cluster.members().stream().map(m -> new Taken(m, m.daemonProcess().pid())).toList();
     sampling =
         CompletableFuture.runAsync(
             () ->
@@ -204,7 +209,7 @@ class SoakTest {
     cluster.awaitThat(
         "all tables are equal, and hold what the leader's Pound does; what expired as well",
         () -> {
-          JsonNode status = cluster.awaitConvergence();
+          JsonNode status = cluster.awaitSameReplicatedStateOnRunningMembers();
           return sessionCount(status, SoakTraffic.FARM)
               >= leader.pound(SoakTraffic.FARM).sessions().size();
         });

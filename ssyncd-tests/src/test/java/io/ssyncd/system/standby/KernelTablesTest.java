@@ -49,7 +49,7 @@ class KernelTablesTest {
   @BeforeAll
   static void start() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
-    network = BalancerNetwork.of(3);
+    network = BalancerNetwork.createWithBalancers(3);
     for (NetworkNamespace balancer : network.namespaces()) {
       balancer.createRecentTable("T4", false);
       balancer.createRecentTable("T6", true);
@@ -66,7 +66,7 @@ class KernelTablesTest {
   @BeforeEach
   void clear() {
     leader = cluster.start().awaitLeader();
-    cluster.awaitConvergence();
+    cluster.awaitSameReplicatedStateOnRunningMembers();
     leader.runCtl("clear", "recent").assertSuccess();
     cluster.awaitRecordCount("recent", "T4", 0);
     cluster.awaitRecordCount("recent", "T6", 0);

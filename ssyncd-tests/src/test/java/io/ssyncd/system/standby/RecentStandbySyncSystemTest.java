@@ -43,7 +43,7 @@ class RecentStandbySyncSystemTest {
   @BeforeEach
   void start() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
-    network = BalancerNetwork.of(3);
+    network = BalancerNetwork.createWithBalancers(3);
     for (NetworkNamespace balancer : network.namespaces()) {
       balancer.createRecentTable("T4", false);
       balancer.createRecentTable("T6", true);

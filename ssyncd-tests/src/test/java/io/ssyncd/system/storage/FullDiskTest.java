@@ -43,7 +43,7 @@ class FullDiskTest {
 
   @Test
   void memberWithFullDiskWarnsAndPausesUntilSpaceIsFreed() throws Exception {
-    ClusterSpec spec = ClusterSpec.inDirectory(dir).members("lb1");
+    ClusterSpec spec = ClusterSpec.inDirectory(dir).setMemberNames("lb1");
     try (DaemonCluster cluster =
         spec.addConfigLine("cluster.min-free = " + BOUND_MIB + " MiB").build()) {
       DaemonMember member = cluster.members().get(0);

@@ -35,7 +35,7 @@ class ManySessionsTest {
   void twoMillionSessionsFitIntoAHeapOfTwoAndAHalfGigabytes() {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir)
-            .members("lb1")
+            .setMemberNames("lb1")
             .addFarm("f1", Farms.ONE_SERVICE)
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "-Xmx2500m")
             .build()) {
@@ -44,7 +44,7 @@ class ManySessionsTest {
         node.pound("f1").simulateClientRequests("upto-" + held + "-", STEP);
         cluster.awaitSessionCount("f1", held);
       }
-      log.info("{} sessions: {} MB resident", SESSIONS, node.daemon().residentKb() / 1000);
+      log.info("{} sessions: {} MB resident", SESSIONS, node.daemonProcess().residentKb() / 1000);
       node.stop();
       node.start();
       cluster.awaitSessionCount("f1", SESSIONS);

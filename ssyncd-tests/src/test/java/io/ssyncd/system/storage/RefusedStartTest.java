@@ -42,7 +42,7 @@ class RefusedStartTest {
 
     assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
     assertThat(member.readDaemonLog())
-        .contains(member.config() + ":" + lineOf(member, "soket-dir"))
+        .contains(member.configFile() + ":" + lineOf(member, "soket-dir"))
         .containsPattern("ssyncd\\.http\\.soket-dir .*unknown.* socket-dir");
   }
 
@@ -61,13 +61,15 @@ class RefusedStartTest {
                 UnpackedDistribution.currentBuild().ssyncdPath().toString(),
                 "--check",
                 "--config",
-                member.config().toString()));
+                member.configFile().toString()));
 
     assertThat(check.exitCode()).isEqualTo(CONFIGURATION);
     assertThat(check.stderr())
-        .contains(member.config() + ":" + lineOf(member, "nodes ") + ": ssyncd.nodes is unknown")
-        .contains(member.config() + ":" + lineOf(member, "= soon") + ": ssyncd.cluster.heartbeat")
-        .contains(member.config() + ":" + lineOf(member, "[clients]") + ": ssyncd.nft.maps ")
+        .contains(
+            member.configFile() + ":" + lineOf(member, "nodes ") + ": ssyncd.nodes is unknown")
+        .contains(
+            member.configFile() + ":" + lineOf(member, "= soon") + ": ssyncd.cluster.heartbeat")
+        .contains(member.configFile() + ":" + lineOf(member, "[clients]") + ": ssyncd.nft.maps ")
         .contains("\"inet shop clients\"");
     assertThat(member.dataDirectory()).doesNotExist();
   }
@@ -155,7 +157,7 @@ class RefusedStartTest {
       Path copy = dir.resolve("second.conf");
       Files.writeString(
           copy,
-          Files.readString(first.config())
+          Files.readString(first.configFile())
               .replace(first.controlSocket().toString(), dir.resolve("second.sock").toString()));
 
       int exit = startAndAwaitExit(copy, dir.resolve("second.log"));
@@ -188,7 +190,7 @@ class RefusedStartTest {
   }
 
   private ClusterSpec spec() {
-    return ClusterSpec.inDirectory(dir).members("lb1");
+    return ClusterSpec.inDirectory(dir).setMemberNames("lb1");
   }
 
   private static DaemonMember singleMember(ClusterSpec spec) {
@@ -199,7 +201,7 @@ class RefusedStartTest {
 
   private static int startAndAwaitExit(DaemonMember member) {
     try (member) {
-      return member.start().daemon().awaitExit();
+      return member.start().daemonProcess().awaitExit();
     }
   }
 
@@ -210,7 +212,7 @@ class RefusedStartTest {
   }
 
   private static int lineOf(DaemonMember member, String text) throws IOException {
-    List<String> lines = Files.readAllLines(member.config());
+    List<String> lines = Files.readAllLines(member.configFile());
     for (int i = 0; i < lines.size(); i++) {
       if (lines.get(i).contains(text)) {
         return i + 1;

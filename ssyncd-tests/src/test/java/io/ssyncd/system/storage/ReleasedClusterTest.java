@@ -16,7 +16,7 @@ import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.release.EarlierReleases;
-import io.ssyncd.testkit.release.Feature;
+import io.ssyncd.testkit.release.OptionalReplicationFeature;
 import io.ssyncd.testkit.release.RecordStore;
 import io.ssyncd.testkit.release.ReleaseTestbed;
 import io.ssyncd.testkit.release.TestbedRequests;
@@ -68,7 +68,8 @@ class ReleasedClusterTest {
         DaemonCluster cluster = firstReleaseCluster(network, released)) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
 
-      assertThat(cluster.awaitConvergence().path("sessions")).isEqualTo(held);
+      assertThat(cluster.awaitSameReplicatedStateOnRunningMembers().path("sessions"))
+          .isEqualTo(held);
       leader.runCtl("digest").assertSuccess();
       leader.pound("extra").simulateClientRequests("today-", 10);
       cluster.awaitSessionCount("extra", 10);
@@ -83,7 +84,7 @@ class ReleasedClusterTest {
   @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesWithBaselineData")
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
   void currentBuildServesAllDataStoredByAnEarlierRelease(String release) throws Exception {
-    for (Feature feature : Feature.values()) {
+    for (OptionalReplicationFeature feature : OptionalReplicationFeature.values()) {
       Optional<String> obstacle = feature.findMissingPrerequisite();
       assumeTrue(obstacle.isEmpty(), () -> feature + ": " + obstacle.orElseThrow());
     }
@@ -133,11 +134,11 @@ class ReleasedClusterTest {
   }
 
   private static void assertRecords(ReleaseTestbed testbed, JsonNode expected) {
-    testbed.cluster().awaitConvergence();
+    testbed.cluster().awaitSameReplicatedStateOnRunningMembers();
     for (DaemonMember member : testbed.cluster().members()) {
       for (RecordStore store : testbed.recordStores()) {
         List<JsonNode> records = ofKind(expected, store);
-        assertThat(TestbedRequests.records(member, store.recordKind()))
+        assertThat(TestbedRequests.fetchReplicatedRecords(member, store.recordKind()))
             .as("%s records on %s", store.recordKind(), member.name())
             .map(item -> withFieldsOf(records, item))
             .containsExactlyInAnyOrderElementsOf(records);
@@ -162,7 +163,8 @@ class ReleasedClusterTest {
     Map<String, SortedMap<String, String>> trees = trees(expected.required("datasetTrees"));
     String newest = generations.get(generations.size() - 1).path("name").asText();
     testbed.awaitDatasetSnapshotReplicated(leader, newest);
-    assertThat(TreeListing.of(testbed.datasetDirectory(leader))).isEqualTo(trees.get(newest));
+    assertThat(TreeListing.describeFilesByPath(testbed.datasetDirectory(leader)))
+        .isEqualTo(trees.get(newest));
     for (DaemonMember member : testbed.cluster().members()) {
       JsonNode status = TestbedRequests.fetchDatasetStatus(member);
       assertThat(status.path("generations"))
@@ -186,7 +188,7 @@ class ReleasedClusterTest {
     testbed.awaitDatasetSnapshotReplicated(leader, next);
     for (DaemonMember member : testbed.cluster().members()) {
       assertThat(testbed.listFilesOfDatasetSnapshots(member, Set.of(next)))
-          .containsEntry(next, TreeListing.of(testbed.datasetDirectory(leader)));
+          .containsEntry(next, TreeListing.describeFilesByPath(testbed.datasetDirectory(leader)));
     }
   }
 
@@ -220,7 +222,7 @@ class ReleasedClusterTest {
       ReleaseTestbed testbed, long version, Map<String, String> tree) {
     testbed.awaitFileSetVersionInstalled(version);
     for (DaemonMember member : testbed.cluster().members()) {
-      assertThat(TreeListing.of(testbed.fileSetDirectory(member)))
+      assertThat(TreeListing.describeFilesByPath(testbed.fileSetDirectory(member)))
           .as("files of version %d on %s", version, member.name())
           .isEqualTo(tree);
     }
@@ -260,7 +262,7 @@ class ReleasedClusterTest {
       throws Exception {
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
-            .members("n1", "n2", "n3")
+            .setMemberNames("n1", "n2", "n3")
             .addConfigLine("cluster.name = bars")
             .addFarm("extra", Farms.LONG_TTL);
     List<Host> hosts = new ArrayList<>();

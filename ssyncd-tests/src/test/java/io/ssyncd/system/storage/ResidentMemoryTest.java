@@ -43,9 +43,9 @@ class ResidentMemoryTest {
         log.info(
             "{}: {} MB resident, {} MB at most",
             member == leader ? "leader" : member == follower ? "follower that wrote" : "follower",
-            member.daemon().residentKb() / 1000,
-            member.daemon().peakResidentKb() / 1000);
-        assertThat(member.daemon().residentKb()).as(member.name()).isLessThan(LIMIT_KB);
+            member.daemonProcess().residentKb() / 1000,
+            member.daemonProcess().peakResidentKb() / 1000);
+        assertThat(member.daemonProcess().residentKb()).as(member.name()).isLessThan(LIMIT_KB);
       }
     }
   }

@@ -26,7 +26,7 @@ public final class ClusterResponseWaiter {
    * @throws LogUnavailableException if the request failed or its outcome is unknown
    * @throws IllegalArgumentException if the request is invalid
    */
-  public static <T> T await(CompletableFuture<T> future)
+  public static <T> T awaitClusterResponse(CompletableFuture<T> future)
       throws InterruptedException, UnknownFarmException, LogUnavailableException {
     return awaitWithCommitTimeout(future, 0);
   }

@@ -150,7 +150,8 @@ public final class SecretRedactor {
 
   /**
    * Returns whether this session matches a search. A secret session key never matches for a client
-   * that may not see it. In that case, the skip is remembered for {@link #didSearchSkipSecretKeys}.
+   * that may not see it. In that case, the skip is remembered for {@link
+   * #wereSecretKeysExcludedFromSearch}.
    *
    * @param searchTextEqualsKey whether the search text equals the session key
    */
@@ -166,7 +167,7 @@ public final class SecretRedactor {
   }
 
   /** Returns whether a search skipped secret keys because the client lacks permission. */
-  public boolean didSearchSkipSecretKeys() {
+  public boolean wereSecretKeysExcludedFromSearch() {
     return skipped;
   }
 

@@ -44,7 +44,7 @@ public final class MembershipHandlers {
                             + HostPort.EXPECTED
                             + ", not "
                             + UntrustedText.quote(address)));
-    ClusterResponseWaiter.await(
+    ClusterResponseWaiter.awaitClusterResponse(
         node.addMember(
             request.path("name").asText(),
             new LogConfig.MemberAddress(
@@ -54,7 +54,7 @@ public final class MembershipHandlers {
 
   private void handleMemberRemove(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    ClusterResponseWaiter.await(
+    ClusterResponseWaiter.awaitClusterResponse(
         node.removeMember(request.path("name").asText(), request.path("force").asBoolean()));
     reply.sendResult(ExitCode.OK, JSON.objectNode());
   }

@@ -1,6 +1,6 @@
 /**
  * Handles the control commands that change leadership, membership and maintenance mode, or stop the
- * daemon. Start with {@link LeadershipSwitchHandler}.
+ * daemon. Start with {@link SwitchCommandHandler}.
  */
 @NullMarked
 package io.ssyncd.daemon.control.cluster;

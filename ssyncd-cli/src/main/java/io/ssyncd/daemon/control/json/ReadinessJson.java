@@ -15,7 +15,7 @@ final class ReadinessJson {
 
   static ObjectNode toJson(MemberReadiness readiness) {
     ObjectNode node = JsonNodeFactory.instance.objectNode();
-    node.put("state", readiness.worstProblemState().externalName());
+    node.put("state", readiness.worstProblemState().jsonName());
     node.put("reported", readiness.reported());
     ArrayNode subjects = node.putArray("subjects");
     readiness
@@ -25,8 +25,8 @@ final class ReadinessJson {
                 subjects
                     .addObject()
                     .put("subject", subject)
-                    .put("state", subjectReadiness.state().externalName())
-                    .put("impact", subjectReadiness.impact().externalName())
+                    .put("state", subjectReadiness.state().jsonName())
+                    .put("impact", subjectReadiness.impact().jsonName())
                     .put("reason", subjectReadiness.describe())
                     .put("backlog", subjectReadiness.backlog())
                     .put("estimatedMs", subjectReadiness.estimate().toMillis())

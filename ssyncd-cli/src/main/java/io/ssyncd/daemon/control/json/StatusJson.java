@@ -84,7 +84,8 @@ public final class StatusJson {
       return ExitCode.NO_QUORUM;
     }
     boolean warned =
-        status.warnings().stream().anyMatch(w -> WarningCatalogue.severityOf(w).isUnhealthy());
+        status.warnings().stream()
+            .anyMatch(w -> WarningCatalogue.severityOf(w).makesMemberUnhealthy());
     return warned ? ExitCode.DEGRADED : ExitCode.OK;
   }
 

@@ -83,7 +83,7 @@ record ChangeFilter(
    * Returns whether a change that affects all records, such as a snapshot restore, matches this
    * filter.
    */
-  boolean matchesChangeToAllRecords(String operation) {
+  boolean matchesChangeToEntireReplicatedState(String operation) {
     return matchesOperation(operation);
   }
 

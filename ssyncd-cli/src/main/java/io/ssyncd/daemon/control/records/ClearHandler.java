@@ -35,7 +35,8 @@ public final class ClearHandler implements ControlHandler {
     Scope scope = kinds.parseOptionalFarmOrTable(request);
     boolean absentFromCluster =
         !kind.isProxy() && scope != null && !node.table().counts().containsKey(scope);
-    SortedMap<Scope, Integer> cleared = ClusterResponseWaiter.await(node.clear(kind, scope));
+    SortedMap<Scope, Integer> cleared =
+        ClusterResponseWaiter.awaitClusterResponse(node.clear(kind, scope));
     if (absentFromCluster && cleared.isEmpty()) {
       reply.sendError(
           ExitCode.REFUSED,

@@ -66,36 +66,38 @@ public final class FindAndHistoryHandlers {
       ObjectNode match = redactor.recordToJson(record);
       RecordHistory history = historyByKey.get(record.key());
       RecordChange origin = history == null ? null : history.origin();
-      putLogIndexAndTimeOfChange(match.putObject("since"), origin)
+      putLogIndexAndTimestamp(match.putObject("since"), origin)
           .put("certain", origin == null || history == null || history.certain());
       RecordChange latest =
           history == null || history.changes().isEmpty()
               ? null
               : history.changes().get(history.changes().size() - 1);
-      putLogIndexAndTimeOfChange(match.putObject("latest"), latest);
+      putLogIndexAndTimestamp(match.putObject("latest"), latest);
       matches.add(match);
     }
     reply.sendResult(
-        exitCode(found, redactor), redactor.addFlagIfSearchSkippedSecretKeys(document));
+        exitCodeForSearchResult(found, redactor),
+        redactor.addFlagIfSearchSkippedSecretKeys(document));
   }
 
   /**
    * Returns the exit code of a search. If nothing was found but secret session keys were excluded
    * from the search, the code is "no permission" instead of "not found".
    */
-  private static int exitCode(List<?> matches, SecretRedactor redactor) {
+  private static int exitCodeForSearchResult(List<?> matches, SecretRedactor redactor) {
     if (!matches.isEmpty()) {
       return ExitCode.OK;
     }
-    return redactor.didSearchSkipSecretKeys() ? ExitCode.NO_PERMISSION : ExitCode.NOT_FOUND;
+    return redactor.wereSecretKeysExcludedFromSearch()
+        ? ExitCode.NO_PERMISSION
+        : ExitCode.NOT_FOUND;
   }
 
   /**
    * Adds the log index and time of a change. Both are null if the change is older than the retained
    * Raft log.
    */
-  private static ObjectNode putLogIndexAndTimeOfChange(
-      ObjectNode to, @Nullable RecordChange change) {
+  private static ObjectNode putLogIndexAndTimestamp(ObjectNode to, @Nullable RecordChange change) {
     return change == null
         ? to.putNull("index").putNull("at")
         : to.put("index", change.index()).put("at", formatTimestamp(change.atMs()));
@@ -134,7 +136,8 @@ public final class FindAndHistoryHandlers {
     }
     document.put("more", history.more());
     reply.sendResult(
-        exitCode(history.records(), redactor), redactor.addFlagIfSearchSkippedSecretKeys(document));
+        exitCodeForSearchResult(history.records(), redactor),
+        redactor.addFlagIfSearchSkippedSecretKeys(document));
   }
 
   private static Predicate<SessionKey> parseKeyFilter(ObjectNode request, SecretRedactor redactor) {

@@ -42,7 +42,8 @@ public final class PairModeWriteHandler implements ControlHandler {
       throws IOException, InterruptedException {
     try {
       WriteReport report =
-          write(WriteHandler.parseRequest(request, new ConfiguredRecordKinds(node.kinds())));
+          writeRecordsToPoundOrKernel(
+              WriteHandler.parseRequest(request, new ConfiguredRecordKinds(node.kinds())));
       reply.sendResult(
           WriteCommandResultJson.exitCode(report), WriteCommandResultJson.toJson(report));
     } catch (ExecutionException e) {
@@ -51,12 +52,12 @@ public final class PairModeWriteHandler implements ControlHandler {
     }
   }
 
-  private WriteReport write(WriteRequest writeRequest)
+  private WriteReport writeRecordsToPoundOrKernel(WriteRequest writeRequest)
       throws InterruptedException, ExecutionException {
-    if (hasNothingToWrite(writeRequest)) {
+    if (requestsOnlyEmptyAndStoppedKinds(writeRequest)) {
       WriteReport none = node.write(writeRequest).get();
       return none.result() == Result.REFUSED
-          ? copyReportWithResultAndNote(
+          ? withNewResultAndAddedNote(
               none,
               Result.OK,
               List.of(),
@@ -87,7 +88,7 @@ public final class PairModeWriteHandler implements ControlHandler {
    *   <li>Replication is not running for those kinds.
    * </ul>
    */
-  private boolean hasNothingToWrite(WriteRequest writeRequest) {
+  private boolean requestsOnlyEmptyAndStoppedKinds(WriteRequest writeRequest) {
     return writeRequest.scope() == null
         && node.status().feeds().stream()
             .noneMatch(feed -> feed.started() && writeRequest.kinds().contains(feed.feed().kind()))
@@ -122,7 +123,7 @@ public final class PairModeWriteHandler implements ControlHandler {
         dry.result() == Result.OK
             && dry.scopes().stream().mapToLong(ScopeReport::applied).sum() == 0;
     return same
-        ? copyReportWithResultAndNote(
+        ? withNewResultAndAddedNote(
             dry,
             Result.OK,
             List.of(),
@@ -131,7 +132,7 @@ public final class PairModeWriteHandler implements ControlHandler {
         : refusalReport;
   }
 
-  private static WriteReport copyReportWithResultAndNote(
+  private static WriteReport withNewResultAndAddedNote(
       WriteReport report, Result result, List<String> errors, String note) {
     List<String> notes = new ArrayList<>(report.notes());
     notes.add(note);

@@ -62,7 +62,8 @@ public final class PurgeHandler implements ControlHandler {
               + UntrustedText.quote(address));
       return;
     }
-    boolean onlySecretsSkipped = report.purged().isEmpty() && redactor.didSearchSkipSecretKeys();
+    boolean onlySecretsSkipped =
+        report.purged().isEmpty() && redactor.wereSecretKeysExcludedFromSearch();
     List<Scope> undeletableScopes =
         dryRun
             ? List.of()

@@ -73,7 +73,7 @@ public final class RecordQueryHandlers {
     if (scope.kind().isProxy()) {
       item.putArray("services")
           .addAll(
-              sessionCountsPerPoundService(
+              sumSessionCountsPerPoundService(
                   node.table().groups(scope), RecordJsonConverter.forNode(node)));
     }
     return item;
@@ -85,7 +85,7 @@ public final class RecordQueryHandlers {
    * @param sessionCountsBySampleSession one entry for each group of sessions that share a service.
    *     The key is one session of the group, and the value is the number of sessions in the group.
    */
-  static List<ObjectNode> sessionCountsPerPoundService(
+  static List<ObjectNode> sumSessionCountsPerPoundService(
       Map<SessionRecord, Integer> sessionCountsBySampleSession, RecordJsonConverter converter) {
     List<ObjectNode> services = new ArrayList<>();
     for (List<SessionRecord> part :

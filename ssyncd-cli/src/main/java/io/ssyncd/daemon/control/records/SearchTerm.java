@@ -45,8 +45,8 @@ final class SearchTerm {
 
   private SearchTerm(String text, SecretRedactor redactor) {
     this.redactor = redactor;
-    this.utf8 = decodeEscapes(text, StandardCharsets.UTF_8);
-    this.latin1 = decodeEscapes(text, StandardCharsets.ISO_8859_1);
+    this.utf8 = decodeBackslashEscapes(text, StandardCharsets.UTF_8);
+    this.latin1 = decodeBackslashEscapes(text, StandardCharsets.ISO_8859_1);
     Matcher named = NAME.matcher(text);
     this.name = named.matches() ? named.group(1) : null;
     this.aliasOnly = looksLikeSecretKeyAlias(text);
@@ -133,7 +133,7 @@ final class SearchTerm {
    * Decodes backslash escapes and returns the resulting bytes as an ISO-8859-1 string, one
    * character per byte.
    */
-  private static String decodeEscapes(String text, Charset charset) {
+  private static String decodeBackslashEscapes(String text, Charset charset) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     for (int at = 0; at < text.length(); ) {
       if (text.startsWith("\\\\", at)) {

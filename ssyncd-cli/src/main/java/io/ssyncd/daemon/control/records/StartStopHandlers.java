@@ -63,7 +63,7 @@ public final class StartStopHandlers {
     // Checking the local connections to Pound and the kernel would be unreliable, because they open
     // or close only some time after a start or stop command.
     boolean first = node.wantedFeeds().stream().noneMatch(feed -> feed.kind() == kind);
-    ClusterResponseWaiter.await(node.execute(operation));
+    ClusterResponseWaiter.awaitClusterResponse(node.execute(operation));
     reply.sendResult(ExitCode.OK, JsonNodeFactory.instance.objectNode().put("first", first));
   }
 }

@@ -9,7 +9,7 @@ import io.ssyncd.node.SyncNode;
 import java.io.IOException;
 
 /**
- * Handles {@code watch} by running one {@link WatchClientChangeStream} per client until the client
+ * Handles {@code watch} by running one {@link WatchCommandStream} per client until the client
  * disconnects.
  */
 public final class WatchHandler implements ControlHandler {
@@ -23,12 +23,12 @@ public final class WatchHandler implements ControlHandler {
   public void handle(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
-    WatchClientChangeStream watch =
-        new WatchClientChangeStream(
+    WatchCommandStream watch =
+        new WatchCommandStream(
             ChangeFilter.fromRequest(request, redactor),
             redactor,
             key -> node.known().other(key, node.table()) != null);
-    reply.allowEvictionAtConnectionLimit(watch::endStreamToFreeConnectionSlot);
+    reply.allowEvictionAtConnectionLimit(watch::evictToMakeRoomForNewClient);
     node.onApplied(watch);
     try {
       watch.sendChangesUntilDisconnected(reply, node.table().appliedIndex());

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One control socket connection, which reads a request and writes the response lines. Confined to
- * one thread, except for {@link #hasTimedOut}, {@link #endStreamToFreeConnectionSlot} and {@link
+ * one thread, except for {@link #hasTimedOut}, {@link #evictToMakeRoomForNewClient} and {@link
  * #close}.
  */
 public final class ControlConnection implements ControlResponse, AutoCloseable {
@@ -137,7 +137,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
    * Ends this connection's streamed response to make room for a newer client. The response must
    * have been marked with {@link #allowEvictionAtConnectionLimit}.
    */
-  void endStreamToFreeConnectionSlot() {
+  void evictToMakeRoomForNewClient() {
     evicted = true;
     Objects.requireNonNull(evictionCallback).run();
   }

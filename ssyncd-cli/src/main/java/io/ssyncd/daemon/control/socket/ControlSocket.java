@@ -166,7 +166,7 @@ public final class ControlSocket implements AutoCloseable {
         ControlConnection connection = new ControlConnection(channel, role, JSON);
         open.add(connection);
         boolean withinLimit = isConnectionCountWithinLimit();
-        Threads.startDaemon("control", () -> serve(connection, withinLimit));
+        Threads.startDaemon("control", () -> serveOneRequestAndClose(connection, withinLimit));
       } catch (ClosedChannelException e) {
         if (closed) {
           return;
@@ -179,7 +179,8 @@ public final class ControlSocket implements AutoCloseable {
     }
   }
 
-  private void serve(ControlConnection connection, boolean wasWithinConnectionLimitAtAccept) {
+  private void serveOneRequestAndClose(
+      ControlConnection connection, boolean wasWithinConnectionLimitAtAccept) {
     try (connection) {
       // Read the request even if it will be refused, because closing with unread input could reset
       // the connection and lose the response.
@@ -253,7 +254,7 @@ public final class ControlSocket implements AutoCloseable {
     synchronized (open) {
       Optional<ControlConnection> oldest =
           open.stream().filter(ControlConnection::isEvictableAtConnectionLimit).findFirst();
-      oldest.ifPresent(ControlConnection::endStreamToFreeConnectionSlot);
+      oldest.ifPresent(ControlConnection::evictToMakeRoomForNewClient);
       return oldest.isPresent();
     }
   }
@@ -279,7 +280,7 @@ public final class ControlSocket implements AutoCloseable {
       return;
     }
     try {
-      rebind();
+      recreateListeningSocket();
       log.warn("The control socket {} was deleted. The daemon has re-created it.", path);
     } catch (IOException e) {
       if (!e.toString().equals(lastFailure)) {
@@ -293,7 +294,7 @@ public final class ControlSocket implements AutoCloseable {
     }
   }
 
-  private void rebind() throws IOException {
+  private void recreateListeningSocket() throws IOException {
     ServerSocketChannel old = server;
     server = ControlSocketFile.listen(role, path, mode, group);
     old.close();

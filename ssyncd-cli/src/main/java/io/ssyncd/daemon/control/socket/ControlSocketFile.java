@@ -56,7 +56,7 @@ final class ControlSocketFile {
         path, role == ControlAccessRole.GROUP ? group : Optional.empty());
     requireDirectoryNotWorldWritable(path);
     if (role != ControlAccessRole.GROUP) {
-      makeDirectoryTraversable(path, role);
+      letAllUsersEnterSocketDirectory(path, role);
     }
     deleteStaleSocketFile(path);
     ServerSocketChannel server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
@@ -150,7 +150,7 @@ final class ControlSocketFile {
    * directory holds sockets for several Unix groups but can belong to only one group, so group
    * permissions are not enough. Each socket's own mode still restricts access.
    */
-  private static void makeDirectoryTraversable(Path socket, ControlAccessRole role)
+  private static void letAllUsersEnterSocketDirectory(Path socket, ControlAccessRole role)
       throws IOException {
     Path directory = Objects.requireNonNull(socket.getParent());
     if (Files.getPosixFilePermissions(directory).contains(PosixFilePermission.OTHERS_EXECUTE)) {

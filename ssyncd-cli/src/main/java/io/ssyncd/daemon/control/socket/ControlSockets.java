@@ -41,15 +41,15 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
     this.requests = requests;
     this.mainSocket = new ControlSocket(mainSocketPath, control.mode(), control.group(), requests);
     try {
-      openRoleSocketOrRemoveLeftoverFile(ControlAccessRole.VIEWERS, control.viewers());
-      openRoleSocketOrRemoveLeftoverFile(ControlAccessRole.SECRETS, control.secrets());
+      openRoleSocketIfConfiguredElseDeleteFile(ControlAccessRole.VIEWERS, control.viewers());
+      openRoleSocketIfConfiguredElseDeleteFile(ControlAccessRole.SECRETS, control.secrets());
     } catch (IOException e) {
       close();
       throw e;
     }
   }
 
-  private void openRoleSocketOrRemoveLeftoverFile(
+  private void openRoleSocketIfConfiguredElseDeleteFile(
       ControlAccessRole role, Optional<String> unixGroup) throws IOException {
     if (unixGroup.isPresent()) {
       roleSockets.put(role, new ControlSocket(role, mainSocketPath, unixGroup.get(), requests));

@@ -112,7 +112,8 @@ public final class StatusPageData {
     if (!all.path("awaited").isEmpty()) {
       document.put(
           "upgrade",
-          StatusSummary.describeUpgrade(new StatusResponse(all), TerminalEscaper::escape));
+          StatusSummary.describeMembersAwaitingUpgrade(
+              new StatusResponse(all), TerminalEscaper::escape));
     }
     document.set("warnings", redactedWarningsToJson(status));
     document.set("feeds", farmAndTableStatusesToJson(status));

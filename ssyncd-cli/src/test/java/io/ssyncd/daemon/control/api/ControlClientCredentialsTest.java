@@ -13,7 +13,7 @@ import io.ssyncd.daemon.control.TestFarm;
 import io.ssyncd.daemon.control.socket.ControlSockets;
 import io.ssyncd.daemon.data.NoDatasetsHandler;
 import io.ssyncd.daemon.files.NoFileSetsHandler;
-import io.ssyncd.daemon.legacy.LegacySsyncdCompatibilityServices;
+import io.ssyncd.daemon.legacy.LegacyCompatibilityServices;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.node.SyncNode;
@@ -92,7 +92,7 @@ class ControlClientCredentialsTest {
                 ControlClientCredentialsTest::isSecret)
             .start(dir.resolve("data"));
     dispatcher = new ControlDispatcher(node, () -> {});
-    dispatcher.register(new LegacySsyncdCompatibilityServices(settings, node).handlersByName());
+    dispatcher.register(new LegacyCompatibilityServices(settings, node).handlersByName());
     dispatcher.register(NoFileSetsHandler.handlersByName());
     dispatcher.register(NoDatasetsHandler.handlersByName());
     // The real reload handler needs a configuration file, so this test registers a stub.

@@ -43,7 +43,7 @@ class PurgeHandlerTest {
       SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
       assertThat(PurgeHandler.parseRecordFilter(request, NOW_MS, masked).test(KEY))
           .isEqualTo(!request.has("key"));
-      assertThat(masked.didSearchSkipSecretKeys()).as("%s", request).isFalse();
+      assertThat(masked.wereSecretKeysExcludedFromSearch()).as("%s", request).isFalse();
     }
   }
 

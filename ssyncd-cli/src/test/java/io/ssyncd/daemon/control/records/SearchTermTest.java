@@ -54,7 +54,9 @@ class SearchTermTest {
       assertThat(SearchTerm.parse(guess, masked).matchesKeyAliasOrClientAddress(secret))
           .as(guess)
           .isFalse();
-      assertThat(masked.didSearchSkipSecretKeys()).as("told alike, whether it was right").isTrue();
+      assertThat(masked.wereSecretKeysExcludedFromSearch())
+          .as("told alike, whether it was right")
+          .isTrue();
     }
     SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
     assertThat(
@@ -68,7 +70,7 @@ class SearchTermTest {
                 .matchesKeyAliasOrClientAddress(http(text("10.0.0.7"))))
         .as("an address is no password, though the service is not known here")
         .isTrue();
-    assertThat(masked.didSearchSkipSecretKeys()).isFalse();
+    assertThat(masked.wereSecretKeysExcludedFromSearch()).isFalse();
   }
 
   @Test

@@ -28,16 +28,16 @@ public final class ShutdownSequence {
    *
    * @param stepName the name of the resource that the step closes
    */
-  public ShutdownSequence runStep(String stepName, Runnable step) {
+  public ShutdownSequence runStepAndSaveAnyFailure(String stepName, Runnable step) {
     try {
       step.run();
     } catch (RuntimeException | Error e) {
-      recordFailure(new IllegalStateException("cannot shut down " + stepName + ": " + e, e));
+      saveStepFailure(new IllegalStateException("cannot shut down " + stepName + ": " + e, e));
     }
     return this;
   }
 
-  private synchronized void recordFailure(Throwable e) {
+  private synchronized void saveStepFailure(Throwable e) {
     if (firstFailure == null) {
       firstFailure = e;
     } else {

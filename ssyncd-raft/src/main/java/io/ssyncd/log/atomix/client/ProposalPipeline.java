@@ -37,7 +37,7 @@ public final class ProposalPipeline {
   /** A request is retried if no response arrives within this time. */
   private static final long ATTEMPT_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(1500);
 
-  private final ClientSessionRequests requests;
+  private final RaftClientRequestSender requests;
   private final ScheduledExecutorService thread;
   private final BooleanSupplier leaderKnown;
   private final RaftLogEventCounters counters;
@@ -74,7 +74,7 @@ public final class ProposalPipeline {
    * @param sessionTimeout the idle time after which the cluster expires the Raft client session
    */
   public ProposalPipeline(
-      ClientSessionRequests requests,
+      RaftClientRequestSender requests,
       ScheduledExecutorService thread,
       BooleanSupplier leaderKnown,
       RaftLogEventCounters counters,
@@ -131,7 +131,7 @@ public final class ProposalPipeline {
 
   /** Fails all pending operations, and rejects new ones. */
   public void close(String reason) {
-    queue.close(reason).forEach(operation -> fail(operation, reason));
+    queue.closeAndDrain(reason).forEach(operation -> fail(operation, reason));
     execute(
         () -> {
           attemptId++;
@@ -155,7 +155,7 @@ public final class ProposalPipeline {
     try {
       long now = System.nanoTime();
       queue
-          .removeOverdue(now)
+          .removeOverdueOperations(now)
           .forEach(
               overdue ->
                   failWithTimeout(
@@ -201,11 +201,11 @@ public final class ProposalPipeline {
       return;
     }
     if (clientSessionToClose != 0) {
-      trackInFlightRequest(RequestType.CLOSE, requests.closeSession(clientSessionToClose));
+      markInFlightUntilResponse(RequestType.CLOSE, requests.closeSession(clientSessionToClose));
     } else if (clientSessionId == 0) {
-      trackInFlightRequest(RequestType.OPEN, requests.openSession());
+      markInFlightUntilResponse(RequestType.OPEN, requests.openSession());
     } else if (keepAliveNeeded || now - lastKeepAliveNanos > keepAliveNanos) {
-      trackInFlightRequest(
+      markInFlightUntilResponse(
           RequestType.KEEP_ALIVE, requests.sendKeepAlive(clientSessionId, lastCompletedSequence));
     } else {
       sendNextCommand();
@@ -221,7 +221,7 @@ public final class ProposalPipeline {
       if (operation.attempts++ > 0) {
         counters.retried.increment();
       }
-      trackInFlightRequest(
+      markInFlightUntilResponse(
           RequestType.COMMAND,
           requests.sendCommand(
               clientSessionId,
@@ -231,7 +231,7 @@ public final class ProposalPipeline {
     }
   }
 
-  private void trackInFlightRequest(
+  private void markInFlightUntilResponse(
       RequestType requestType, CompletableFuture<ProposalResponse> response) {
     long sentAttemptId = ++attemptId;
     inFlight = true;

@@ -53,7 +53,7 @@ final class ProposalQueue {
   }
 
   /** Removes and returns the operations whose deadline has passed. */
-  synchronized List<PendingOperation> removeOverdue(long now) {
+  synchronized List<PendingOperation> removeOverdueOperations(long now) {
     List<PendingOperation> expired = new ArrayList<>();
     for (Iterator<PendingOperation> each = operations.iterator(); each.hasNext(); ) {
       PendingOperation operation = each.next();
@@ -70,7 +70,7 @@ final class ProposalQueue {
   }
 
   /** Rejects all further operations, and removes and returns the queued ones. */
-  synchronized List<PendingOperation> close(String reason) {
+  synchronized List<PendingOperation> closeAndDrain(String reason) {
     if (closeReason == null) {
       closeReason = reason;
     }

@@ -42,7 +42,7 @@ public final class RaftLogVerifier {
    */
   public long verifyAndRecover(VoteAndAckFiles voteAndAckFiles, long snapshotIndex)
       throws LogRefusedException {
-    AckLedger acks = voteAndAckFiles.acks();
+    AcknowledgedIndexFile acks = voteAndAckFiles.acks();
     try {
       LogScanResult scan = LogScanResult.scan(directory, prefix, maxEntryBytes, snapshotIndex);
       if (scan.lastIndex() < acks.acknowledgedIndex()) {
@@ -58,7 +58,7 @@ public final class RaftLogVerifier {
                 snapshotIndex == 0
                     ? "no snapshot covers the earlier entries"
                     : "the newest snapshot ends at index " + snapshotIndex,
-                RejoinInstructions.formatRecoverySteps(directory)));
+                RejoinInstructions.formatStepsToRejoinWithEmptyLog(directory)));
       }
       if (scan.lastIndex() > 0 || voteAndAckFiles.highestTerm() > 0) {
         TermAndVoteFileValidator.validate(
@@ -71,19 +71,19 @@ public final class RaftLogVerifier {
             directory,
             scan.lastIndex(),
             scan.damage());
-        deleteAndSyncDirectory(scan.segmentsAfterDamage());
+        deleteFilesThenSyncDirectory(scan.segmentsAfterDamage());
       }
       // An interrupted compaction can leave old segments that are separated from the rest of the
       // log by a gap. Delete them, because Atomix would treat the valid segments after the gap as
       // corrupt.
-      deleteAndSyncDirectory(scan.obsoleteSegments());
+      deleteFilesThenSyncDirectory(scan.obsoleteSegments());
       return scan.lastIndex();
     } catch (IOException e) {
       throw new LogRefusedException("Cannot read the Raft log in " + directory + ": " + e, e);
     }
   }
 
-  private void failIfLostEntriesWereSyncedElseWarn(LogScanResult scan, AckLedger acks)
+  private void failIfLostEntriesWereSyncedElseWarn(LogScanResult scan, AcknowledgedIndexFile acks)
       throws LogRefusedException, IOException {
     String problem =
         String.format(
@@ -98,7 +98,7 @@ public final class RaftLogVerifier {
       throw new LogRefusedException(
           problem
               + ". The disk has lost data that other members rely on, so check the disk first. "
-              + RejoinInstructions.formatRecoverySteps(directory));
+              + RejoinInstructions.formatStepsToRejoinWithEmptyLog(directory));
     }
     log.warn(
         "{}. This member starts anyway, because with cluster.durability = os a power failure can"
@@ -107,7 +107,7 @@ public final class RaftLogVerifier {
     acks.lowerAcknowledgedIndex(scan.lastIndex());
   }
 
-  private void deleteAndSyncDirectory(List<Path> files) throws IOException {
+  private void deleteFilesThenSyncDirectory(List<Path> files) throws IOException {
     for (Path file : files) {
       Files.delete(file);
     }

@@ -54,16 +54,16 @@ record SegmentFile(
       try {
         first = readFirstIndexFromHeader(in, id, Files.size(path));
       } catch (EOFException e) {
-        return withDamagedHeader(
+        return ofDamagedHeader(
             path, "the segment header is truncated after " + Files.size(path) + " bytes");
       } catch (DamagedHeaderException e) {
-        return withDamagedHeader(path, String.valueOf(e.getMessage()));
+        return ofDamagedHeader(path, String.valueOf(e.getMessage()));
       }
       return scanEntries(path, in, first, maxEntryBytes);
     }
   }
 
-  private static SegmentFile withDamagedHeader(Path path, String problem) {
+  private static SegmentFile ofDamagedHeader(Path path, String problem) {
     return new SegmentFile(path, 0, -1, 0, problem);
   }
 

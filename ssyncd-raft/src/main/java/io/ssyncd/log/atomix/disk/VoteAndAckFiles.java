@@ -15,7 +15,8 @@ import org.slf4j.LoggerFactory;
  * @param votes the last vote
  * @param acks the last acknowledged log index
  */
-public record VoteAndAckFiles(VoteLedger votes, AckLedger acks) implements AutoCloseable {
+public record VoteAndAckFiles(VoteLedger votes, AcknowledgedIndexFile acks)
+    implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(VoteAndAckFiles.class);
 
   /**
@@ -26,10 +27,10 @@ public record VoteAndAckFiles(VoteLedger votes, AckLedger acks) implements AutoC
    */
   public static VoteAndAckFiles open(Path directory) throws LogRefusedException {
     requireVoteOrAckFileIfLogExists(directory, VoteLedger.FILE);
-    requireVoteOrAckFileIfLogExists(directory, AckLedger.FILE);
+    requireVoteOrAckFileIfLogExists(directory, AcknowledgedIndexFile.FILE);
     VoteLedger votes = VoteLedger.open(directory);
     try {
-      return new VoteAndAckFiles(votes, AckLedger.open(directory));
+      return new VoteAndAckFiles(votes, AcknowledgedIndexFile.open(directory));
     } catch (LogRefusedException e) {
       closeQuietly(votes);
       throw e;
@@ -49,7 +50,7 @@ public record VoteAndAckFiles(VoteLedger votes, AckLedger acks) implements AutoC
             directory.resolve(name)
                 + " is missing although a Raft log exists. This member cannot start without the"
                 + " record of its votes and acknowledgements. "
-                + RejoinInstructions.formatRecoverySteps(directory));
+                + RejoinInstructions.formatStepsToRejoinWithEmptyLog(directory));
       }
     } catch (IOException e) {
       throw new LogRefusedException(

@@ -2,7 +2,7 @@ package io.ssyncd.log.atomix.guard;
 
 import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.impl.RaftContext;
-import io.ssyncd.log.atomix.base.PeerContactTimer;
+import io.ssyncd.log.atomix.base.LostContactTimer;
 import io.ssyncd.log.atomix.base.RequestTimeout;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
@@ -32,7 +32,7 @@ public final class CheckQuorum {
   private final RaftContext context;
   private final BooleanSupplier majorityResponds;
   private final Duration stepDownTimeout;
-  private final PeerContactTimer contactTimer;
+  private final LostContactTimer contactTimer;
 
   /**
    * Creates the periodic quorum check.
@@ -47,7 +47,7 @@ public final class CheckQuorum {
     Duration timeout = context.getElectionTimeout();
     this.stepDownTimeout =
         RequestTimeout.forElectionTimeout(timeout).multipliedBy(REQUEST_TIMEOUTS);
-    this.contactTimer = new PeerContactTimer(stepDownTimeout, timeout, now);
+    this.contactTimer = new LostContactTimer(stepDownTimeout, timeout, now);
   }
 
   public void stepDownIfQuorumLost(long now) {

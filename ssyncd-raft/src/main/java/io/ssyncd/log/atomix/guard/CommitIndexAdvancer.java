@@ -17,10 +17,10 @@ import io.ssyncd.log.atomix.base.LastContactTracker;
 public final class CommitIndexAdvancer {
   private final RaftContext context;
   private final LastContactTracker lastContact;
-  private final LeaderAppenderAccess appends;
+  private final AtomixLeaderCommitInvoker appends;
 
   public CommitIndexAdvancer(
-      RaftContext context, LastContactTracker lastContact, LeaderAppenderAccess appends) {
+      RaftContext context, LastContactTracker lastContact, AtomixLeaderCommitInvoker appends) {
     this.context = context;
     this.lastContact = lastContact;
     this.appends = appends;

@@ -14,7 +14,7 @@ import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import io.atomix.storage.journal.Indexed;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.codec.LastEntry;
-import io.ssyncd.log.atomix.roster.LostLogGuard;
+import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
@@ -23,19 +23,19 @@ import java.util.function.Supplier;
 /**
  * Decides whether this member has joined its cluster, may vote, and may stand for election. It also
  * gives {@link SafetyEnforcingRaftProtocol} access to the other safety checks on Raft messages,
- * such as {@link LogGapGuard}. The methods that return futures may be called from any thread, and
- * do their work on the Raft thread.
+ * such as {@link FollowerLogGapDetector}. The methods that return futures may be called from any
+ * thread, and do their work on the Raft thread.
  */
 public final class ElectionEligibility {
   private final RaftContext context;
   private final RaftConfigurationTracker configurations;
-  private final LostLogGuard lostLog;
+  private final VotingRestrictionAfterLogLoss lostLog;
   private final BooleanSupplier isRemoved;
-  private final LogGapGuard gapGuard;
-  private final EntriesBeforeLogStartFilter prefixGuard;
+  private final FollowerLogGapDetector gapGuard;
+  private final CompactedEntrySkipper prefixGuard;
   private final StaleResponseFilter staleResponses;
   private final SuccessorCatchUpWaiter transferCatchUp;
-  private final LeaderAppenderAccess appends;
+  private final AtomixLeaderCommitInvoker appends;
   private final CommitIndexNotifier commitNotifier;
   private final LeaderStickiness stickiness;
 
@@ -48,7 +48,7 @@ public final class ElectionEligibility {
   public ElectionEligibility(
       RaftContext context,
       RaftConfigurationTracker configurations,
-      LostLogGuard lostLog,
+      VotingRestrictionAfterLogLoss lostLog,
       BooleanSupplier isRemoved,
       CommitIndexNotifier commitNotifier,
       LastContactTracker lastContact) {
@@ -56,11 +56,11 @@ public final class ElectionEligibility {
     this.configurations = configurations;
     this.lostLog = lostLog;
     this.isRemoved = isRemoved;
-    this.gapGuard = new LogGapGuard(context);
-    this.prefixGuard = new EntriesBeforeLogStartFilter(context);
+    this.gapGuard = new FollowerLogGapDetector(context);
+    this.prefixGuard = new CompactedEntrySkipper(context);
     this.staleResponses = new StaleResponseFilter(context);
     this.transferCatchUp = new SuccessorCatchUpWaiter(context);
-    this.appends = new LeaderAppenderAccess(context);
+    this.appends = new AtomixLeaderCommitInvoker(context);
     this.commitNotifier = commitNotifier;
     this.stickiness = new LeaderStickiness(context, lastContact);
   }
@@ -69,11 +69,11 @@ public final class ElectionEligibility {
     return configurations;
   }
 
-  LogGapGuard logGapGuard() {
+  FollowerLogGapDetector logGapGuard() {
     return gapGuard;
   }
 
-  EntriesBeforeLogStartFilter logPrefixGuard() {
+  CompactedEntrySkipper logPrefixGuard() {
     return prefixGuard;
   }
 
@@ -85,7 +85,7 @@ public final class ElectionEligibility {
     return transferCatchUp;
   }
 
-  public LeaderAppenderAccess leaderAppenderAccess() {
+  public AtomixLeaderCommitInvoker leaderAppenderAccess() {
     return appends;
   }
 

@@ -5,7 +5,7 @@ import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.ssyncd.log.atomix.base.LastContactTracker;
-import io.ssyncd.log.atomix.base.PeerContactTimer;
+import io.ssyncd.log.atomix.base.LostContactTimer;
 import io.ssyncd.log.atomix.peers.RaftPeerProber;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
@@ -39,7 +39,7 @@ public final class RaftStallWatchdog {
   private final LastContactTracker lastContact;
   private final Predicate<String> isReachable;
   private final BooleanSupplier mayStand;
-  private final PeerContactTimer contactTimer;
+  private final LostContactTimer contactTimer;
 
   /**
    * Creates the watchdog for a Raft server.
@@ -57,14 +57,14 @@ public final class RaftStallWatchdog {
     this.isReachable = isReachable;
     Duration timeout = context.getElectionTimeout();
     this.contactTimer =
-        new PeerContactTimer(
+        new LostContactTimer(
             timeout.multipliedBy(ELECTION_TIMEOUTS_BEFORE_PRE_VOTE), timeout, System.nanoTime());
   }
 
   public void recoverStalledElectionOrReplication() {
     RaftServer.Role role = context.getRole();
     if (role == RaftServer.Role.LEADER) {
-      resetBackoffOfReachableMembers();
+      resetAppendBackoffOfReachableMembers();
     }
     boolean hasContactOrIsNotFollower = role != RaftServer.Role.FOLLOWER || hasLeaderContact();
     long now = System.nanoTime();
@@ -86,7 +86,7 @@ public final class RaftStallWatchdog {
     }
   }
 
-  private void resetBackoffOfReachableMembers() {
+  private void resetAppendBackoffOfReachableMembers() {
     for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
       if (member.getFailureCount() >= BACK_OFF_FAILURES
           && isReachable.test(member.getMember().memberId().id())) {

@@ -47,7 +47,7 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>It blocks votes, joins and leadership transfers for which a member is not eligible.
- *   <li>It prevents gaps in a follower's log, through {@link LogGapGuard}.
+ *   <li>It prevents gaps in a follower's log, through {@link FollowerLogGapDetector}.
  *   <li>It records the last contact with each member.
  *   <li>It registers the server's request handlers with {@link LocalRaftRequestHandlers}.
  * </ul>
@@ -205,15 +205,15 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
       AppendRequest request, Function<AppendRequest, CompletableFuture<AppendResponse>> handler) {
     if (requireElectionEligibility().logGapGuard().lacksEntriesPreceding(request)) {
       return handler
-          .apply(LogGapGuard.toEmptyHeartbeat(request))
-          .thenApply(LogGapGuard::replaceSuccessWithEmptyLogRejection);
+          .apply(FollowerLogGapDetector.toEmptyHeartbeat(request))
+          .thenApply(FollowerLogGapDetector::replaceSuccessWithEmptyLogRejection);
     }
     int entriesToSkip =
         requireElectionEligibility().logPrefixGuard().countEntriesBeforeLogStart(request);
     return handler.apply(
         entriesToSkip == 0
             ? request
-            : EntriesBeforeLogStartFilter.dropLeadingEntries(request, entriesToSkip));
+            : CompactedEntrySkipper.dropLeadingEntries(request, entriesToSkip));
   }
 
   /** Wraps a request handler so that it fails while this member has not joined a cluster. */

@@ -110,7 +110,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     closeReason = "the peer did not respond to the handshake within " + millis + " ms";
-    Channels.close(context);
+    NettyChannels.close(context);
   }
 
   private void sendHandshake(ChannelHandlerContext context) {
@@ -164,14 +164,14 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
     done = true;
     closeReason = response.text();
     end.onRejectedByPeer(response);
-    Channels.close(context);
+    NettyChannels.close(context);
   }
 
   private void closeAfterFailure(ChannelHandlerContext context, String reason) {
     done = true;
     closeReason = reason;
     end.onFailed(reason);
-    Channels.close(context);
+    NettyChannels.close(context);
   }
 
   @Override
@@ -231,6 +231,6 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     closeReason = String.valueOf(cause.getMessage());
-    Channels.close(context);
+    NettyChannels.close(context);
   }
 }

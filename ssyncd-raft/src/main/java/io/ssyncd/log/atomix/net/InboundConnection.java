@@ -36,7 +36,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private final MemberAddressBook addressBook;
   private final PeerAddressAllowlist allowlist;
   private final Map<String, TransportRequestHandler> handlers;
-  private final PartitionFilter partitionFilter;
+  private final NetworkFaultInjector partitionFilter;
   private final NetCounters counters;
   private final RejectedPeerLog rejectedPeerLog;
   private final InboundConnectionLimiter connectionLimiter;
@@ -52,7 +52,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       MemberAddressBook addressBook,
       PeerAddressAllowlist allowlist,
       Map<String, TransportRequestHandler> handlers,
-      PartitionFilter partitionFilter,
+      NetworkFaultInjector partitionFilter,
       NetCounters counters,
       RejectedPeerLog rejectedPeerLog,
       InboundConnectionLimiter connectionLimiter,
@@ -104,7 +104,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
             .schedule(
                 () -> {
                   if (handshakeAbandoned) {
-                    Channels.close(context);
+                    NettyChannels.close(context);
                   } else if (tls != null && certifiedName == null) {
                     // The TLS handshake timed out. Close through the TLS failure path, so that only
                     // the timeout is logged and not also the TLS error that closing the channel
@@ -124,7 +124,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private void onOnlyOneSideUsesTls(ChannelHandlerContext context, String reason) {
     handshakeAbandoned = true;
     counters.tlsMismatches.increment();
-    rejectedPeerLog.warn(context.channel(), reason);
+    rejectedPeerLog.warnOfFailedConnection(context.channel(), reason);
   }
 
   @Override
@@ -153,8 +153,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private void closeAfterTlsFailure(ChannelHandlerContext context, String reason) {
     handshakeAbandoned = true;
     counters.tlsFailures.increment();
-    rejectedPeerLog.warn(context.channel(), reason);
-    Channels.close(context);
+    rejectedPeerLog.warnOfFailedConnection(context.channel(), reason);
+    NettyChannels.close(context);
   }
 
   @Override
@@ -205,7 +205,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
         connectionLimiter.admitAndReturnConnectionToClose(context.channel(), handshake.from());
     if (older != null) {
       counters.tooManyConnections.increment();
-      Channels.close(older);
+      NettyChannels.close(older);
     }
     peerName = handshake.from();
     context.pipeline().replace("split", "frames", newFrameDecoder());
@@ -223,7 +223,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
 
   private void sendRejectionAndClose(ChannelHandlerContext context, HandshakeResponse rejection) {
     handshakeAbandoned = true;
-    rejectedPeerLog.warn(context.channel(), rejection.text());
+    rejectedPeerLog.warnOfFailedConnection(context.channel(), rejection.text());
     var unused =
         context
             .writeAndFlush(rejection.encode(context.alloc()))
@@ -314,7 +314,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     try {
       response = handler.handle(peer, frame.payload());
     } catch (RuntimeException e) {
-      rejectedPeerLog.warn(
+      rejectedPeerLog.warnOfFailedConnection(
           context.channel(),
           "cannot handle the " + frame.subject() + " request from " + peer + ": " + e);
       response = CompletableFuture.failedFuture(e);
@@ -361,12 +361,12 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   }
 
   private void logAndClose(ChannelHandlerContext context, String reason) {
-    rejectedPeerLog.warn(context.channel(), reason);
+    rejectedPeerLog.warnOfFailedConnection(context.channel(), reason);
     (peerName == null || !addressBook.contains(peerName)
             ? counters.rejectedHandshakes
             : counters.badFrames)
         .increment();
-    Channels.close(context);
+    NettyChannels.close(context);
   }
 
   @Override
@@ -380,7 +380,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       closeAfterTlsFailure(context, TlsFailure.describe(cause));
     } else if (cause instanceof java.io.IOException) {
       log.debug("An I/O error closed the connection from {}.", peerName, cause);
-      Channels.close(context);
+      NettyChannels.close(context);
     } else {
       logAndClose(context, String.valueOf(cause.getMessage()));
     }

@@ -90,18 +90,18 @@ final class InboundConnectionLimiter {
   }
 
   private static String remoteAddressText(Channel channel) {
-    return String.valueOf(Channels.remoteAddress(channel));
+    return String.valueOf(NettyChannels.remoteAddress(channel));
   }
 
   private void closeEvicted(@Nullable Channel evicted) {
     if (evicted != null) {
       counters.tooManyConnections.increment();
-      rejectedPeerLog.warn(
+      rejectedPeerLog.warnOfFailedConnection(
           evicted,
           "the connection was dropped because more than "
               + MAX_UNAUTHENTICATED_PER_STAGE
               + " connections were waiting for a handshake");
-      Channels.close(evicted);
+      NettyChannels.close(evicted);
     }
   }
 

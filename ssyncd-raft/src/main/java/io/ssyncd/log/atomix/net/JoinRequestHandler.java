@@ -52,7 +52,8 @@ final class JoinRequestHandler extends SimpleChannelInboundHandler<ByteBuf> {
 
   @Override
   public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-    rejectedPeerLog.warn(context.channel(), "the join request failed: " + cause.getMessage());
-    Channels.close(context);
+    rejectedPeerLog.warnOfFailedConnection(
+        context.channel(), "the join request failed: " + cause.getMessage());
+    NettyChannels.close(context);
   }
 }

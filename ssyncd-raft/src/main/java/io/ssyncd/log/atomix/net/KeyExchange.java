@@ -57,7 +57,7 @@ final class KeyExchange {
     return nonce;
   }
 
-  private static ByteBuf startMessage(ByteBufAllocator allocator, byte messageType) {
+  private static ByteBuf newBufferWithMessageHeader(ByteBufAllocator allocator, byte messageType) {
     ByteBuf out = allocator.buffer(HandshakeRequest.MAX_BYTES + 2);
     return out.writeShort(0)
         .writeInt(HandshakeRequest.MAGIC)
@@ -71,7 +71,8 @@ final class KeyExchange {
 
   private static ByteBuf encodeMessage(
       ByteBufAllocator allocator, byte messageType, byte[] content) {
-    return fillInLengthPrefix(startMessage(allocator, messageType).writeBytes(content));
+    return fillInLengthPrefix(
+        newBufferWithMessageHeader(allocator, messageType).writeBytes(content));
   }
 
   private static void requireMessageType(ByteBuf in, byte expectedType) {
@@ -128,7 +129,7 @@ final class KeyExchange {
     }
 
     ByteBuf encodeHello(ByteBufAllocator allocator) {
-      ByteBuf out = startMessage(allocator, HELLO);
+      ByteBuf out = newBufferWithMessageHeader(allocator, HELLO);
       HandshakeRequest.writeText(out, hello.cluster());
       HandshakeRequest.writeText(out, hello.from());
       HandshakeRequest.writeText(out, hello.to());

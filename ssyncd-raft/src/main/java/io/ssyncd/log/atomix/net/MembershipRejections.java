@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 final class MembershipRejections {
   private final Map<String, HandshakeResponse> byMember = new TreeMap<>();
 
-  synchronized void recordRejection(String member, HandshakeResponse response) {
+  synchronized void recordRejectionByPeer(String member, HandshakeResponse response) {
     byMember.put(member, response);
   }
 
@@ -18,7 +18,7 @@ final class MembershipRejections {
    * Discards a peer's rejection, because the peer has accepted a connection, is unreachable or was
    * removed.
    */
-  synchronized void clearRejection(String member) {
+  synchronized void clearRejectionByPeer(String member) {
     byMember.remove(member);
   }
 

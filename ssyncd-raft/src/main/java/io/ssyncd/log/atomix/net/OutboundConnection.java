@@ -58,7 +58,7 @@ final class OutboundConnection {
   private final String peerName;
   private final Bootstrap bootstrap;
   private final Executor resolver;
-  private final PartitionFilter partitionFilter;
+  private final NetworkFaultInjector partitionFilter;
   private final NetCounters counters;
   private final @Nullable Tls tls;
   private final PendingRequests pending;
@@ -85,7 +85,7 @@ final class OutboundConnection {
       String peerName,
       Bootstrap bootstrap,
       Executor resolver,
-      PartitionFilter partitionFilter,
+      NetworkFaultInjector partitionFilter,
       NetCounters counters,
       PeerAuthentication authentication) {
     this.identity = identity;
@@ -196,7 +196,7 @@ final class OutboundConnection {
                     if (!done.isSuccess()) {
                       // Forget any earlier handshake rejection from this peer. The peer is now
                       // unreachable, so the rejection may be out of date.
-                      rejections.clearRejection(peerName);
+                      rejections.clearRejectionByPeer(peerName);
                       failPendingRequests(
                           loopbackToRemote
                               ? "this member uses a loopback address, from which it cannot reach "
@@ -233,7 +233,7 @@ final class OutboundConnection {
       open = channel;
     }
     if (open != null) {
-      Channels.close(open);
+      NettyChannels.close(open);
     }
   }
 
@@ -273,14 +273,14 @@ final class OutboundConnection {
       }
     }
     if (drop) {
-      Channels.close(newChannel);
+      NettyChannels.close(newChannel);
       return;
     }
     if (previousChannel != null) {
       closeAfterGracePeriod(previousChannel);
     }
     counters.connects.increment();
-    rejections.clearRejection(peerName);
+    rejections.clearRejectionByPeer(peerName);
     log.debug("{} is connected to {}.", identity.self(), peerName);
     pending.all().forEach(request -> sendRequestIfNotYetSent(newChannel, request));
   }
@@ -293,7 +293,8 @@ final class OutboundConnection {
     var unused =
         previousChannel
             .eventLoop()
-            .schedule(() -> Channels.close(previousChannel), DRAIN_MILLIS, TimeUnit.MILLISECONDS);
+            .schedule(
+                () -> NettyChannels.close(previousChannel), DRAIN_MILLIS, TimeUnit.MILLISECONDS);
   }
 
   private void sendRequestIfNotYetSent(Channel openChannel, PendingRequest request) {
@@ -321,7 +322,7 @@ final class OutboundConnection {
   }
 
   /** Returns why the member is not connected, or null if it is connected. */
-  @Nullable String connectionFailure() {
+  @Nullable String reasonNotConnected() {
     synchronized (lock) {
       return ready ? null : lastFailure;
     }
@@ -347,7 +348,7 @@ final class OutboundConnection {
     if (dead != null) {
       log.info(
           "Closing the connection to {} because that member has stopped responding.", peerName);
-      Channels.close(dead);
+      NettyChannels.close(dead);
     }
   }
 
@@ -365,7 +366,7 @@ final class OutboundConnection {
           identity.self(),
           peerName,
           certificateProblem);
-      Channels.close(open);
+      NettyChannels.close(open);
     }
   }
 
@@ -376,7 +377,7 @@ final class OutboundConnection {
       open = channel;
     }
     if (open != null) {
-      Channels.close(open);
+      NettyChannels.close(open);
     }
     failPendingRequests("closed");
   }
@@ -466,7 +467,7 @@ final class OutboundConnection {
     @Override
     public void onRejectedByPeer(HandshakeResponse response) {
       if (response.isRejectedAsNonMember() || response.isClusterDissolved()) {
-        rejections.recordRejection(peerName, response);
+        rejections.recordRejectionByPeer(peerName, response);
       }
       onFailed("the peer refused the connection: " + response.text());
     }
@@ -500,7 +501,7 @@ final class OutboundConnection {
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
       counters.badFrames.increment();
       log.debug("An error closed the connection to {}.", peerName, cause);
-      Channels.close(context);
+      NettyChannels.close(context);
     }
   }
 }

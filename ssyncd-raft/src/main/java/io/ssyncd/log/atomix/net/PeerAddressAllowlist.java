@@ -52,7 +52,7 @@ final class PeerAddressAllowlist {
    * allowed.
    */
   @Nullable HandshakeResponse rejectionIfAddressNotAllowed(Channel channel) {
-    InetAddress address = Channels.remoteAddress(channel);
+    InetAddress address = NettyChannels.remoteAddress(channel);
     return address != null && isAllowed(address)
         ? null
         : HandshakeResponse.notAMemberRejection(

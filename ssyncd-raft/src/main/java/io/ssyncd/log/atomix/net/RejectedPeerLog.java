@@ -27,7 +27,7 @@ final class RejectedPeerLog {
     this.self = self;
   }
 
-  void warn(Channel channel, String reason) {
+  void warnOfFailedConnection(Channel channel, String reason) {
     OptionalLong suppressedCount = rateLimiter.toSay(System.nanoTime());
     if (suppressedCount.isEmpty()) {
       return;

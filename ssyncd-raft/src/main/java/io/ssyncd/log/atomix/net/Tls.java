@@ -193,7 +193,7 @@ public final class Tls {
   }
 
   /** Returns warnings about a failed reload, a world-readable key, or an expiring certificate. */
-  List<LogWarning> warnings() {
+  List<LogWarning> certificateAndKeyWarnings() {
     List<LogWarning> all = new ArrayList<>();
     String failed = failure;
     if (failed != null) {

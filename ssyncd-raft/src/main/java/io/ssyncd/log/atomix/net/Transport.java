@@ -53,7 +53,7 @@ public final class Transport {
   private static final long CERTIFICATE_CHECK_MILLIS = 2000;
 
   private final TransportIdentity identity;
-  private final PartitionFilter partitionFilter;
+  private final NetworkFaultInjector partitionFilter;
   private final NetCounters counters;
   private final RejectedPeerLog rejectedPeerLog;
   private final @Nullable Tls tls;
@@ -72,7 +72,7 @@ public final class Transport {
   private volatile @Nullable JoinService joinService;
 
   /** Creates a plain-text transport that accepts connections only from the members' addresses. */
-  public Transport(TransportIdentity identity, PartitionFilter partitionFilter) {
+  public Transport(TransportIdentity identity, NetworkFaultInjector partitionFilter) {
     this(identity, List.of(), partitionFilter);
   }
 
@@ -81,10 +81,10 @@ public final class Transport {
    *
    * @param identity the local member and the initial member addresses
    * @param allow address ranges that may connect in addition to the members' addresses
-   * @param partitionFilter {@link PartitionFilter#ALLOW_ALL} except in tests
+   * @param partitionFilter {@link NetworkFaultInjector#ALLOW_ALL} except in tests
    */
   public Transport(
-      TransportIdentity identity, List<AddressRange> allow, PartitionFilter partitionFilter) {
+      TransportIdentity identity, List<AddressRange> allow, NetworkFaultInjector partitionFilter) {
     this(identity, allow, partitionFilter, new NetCounters(), PeerAuthentication.NONE);
   }
 
@@ -94,13 +94,13 @@ public final class Transport {
    * @param identity the local member and the initial member addresses
    * @param allow address ranges that may connect in addition to the members' addresses
    * @param key the shared key
-   * @param partitionFilter {@link PartitionFilter#ALLOW_ALL} except in tests
+   * @param partitionFilter {@link NetworkFaultInjector#ALLOW_ALL} except in tests
    */
   public static Transport withSharedKey(
       TransportIdentity identity,
       List<AddressRange> allow,
       SharedKey key,
-      PartitionFilter partitionFilter) {
+      NetworkFaultInjector partitionFilter) {
     return new Transport(
         identity, allow, partitionFilter, new NetCounters(), new PeerAuthentication(null, key));
   }
@@ -112,7 +112,7 @@ public final class Transport {
   private Transport(
       TransportIdentity identity,
       List<AddressRange> allow,
-      PartitionFilter partitionFilter,
+      NetworkFaultInjector partitionFilter,
       NetCounters counters,
       PeerAuthentication authentication) {
     this.identity = identity;
@@ -176,7 +176,7 @@ public final class Transport {
     for (String member : List.copyOf(outgoing.keySet())) {
       if (!newMembers.containsKey(member)) {
         OutboundConnection removed = outgoing.remove(member);
-        rejections.clearRejection(member);
+        rejections.clearRejectionByPeer(member);
         if (removed != null) {
           removed.close();
         }
@@ -201,9 +201,9 @@ public final class Transport {
   }
 
   /** Returns why there is no connection to the member, or null if it is connected or unknown. */
-  public @Nullable String connectionFailure(String member) {
+  public @Nullable String reasonNotConnected(String member) {
     OutboundConnection connection = outgoing.get(member);
-    return connection == null ? null : connection.connectionFailure();
+    return connection == null ? null : connection.reasonNotConnected();
   }
 
   /**
@@ -212,14 +212,14 @@ public final class Transport {
    * @param identity the local member and the initial member addresses
    * @param allow address ranges that may connect in addition to the members' addresses
    * @param files this member's certificate and key, and the trusted CAs
-   * @param partitionFilter {@link PartitionFilter#ALLOW_ALL} except in tests
+   * @param partitionFilter {@link NetworkFaultInjector#ALLOW_ALL} except in tests
    * @throws CredentialsException if a file is unusable
    */
   public static Transport withTls(
       TransportIdentity identity,
       List<AddressRange> allow,
       TlsFiles files,
-      PartitionFilter partitionFilter)
+      NetworkFaultInjector partitionFilter)
       throws CredentialsException {
     NetCounters counters = new NetCounters();
     MemberName self = new MemberName(identity.cluster(), identity.self());
@@ -287,7 +287,7 @@ public final class Transport {
     if (addressRejection != null) {
       counters.notAllowed.increment();
       counters.rejectedHandshakes.increment();
-      rejectedPeerLog.warn(channel, addressRejection.text());
+      rejectedPeerLog.warnOfFailedConnection(channel, addressRejection.text());
       var unused =
           channel
               .writeAndFlush(
@@ -324,9 +324,9 @@ public final class Transport {
         String certificateProblem = tlsContext.findCertificateProblem(each);
         if (certificateProblem != null) {
           counters.outdatedCertificates.increment();
-          rejectedPeerLog.warn(
+          rejectedPeerLog.warnOfFailedConnection(
               each, "the peer's certificate is no longer accepted: " + certificateProblem);
-          Channels.close(each);
+          NettyChannels.close(each);
         }
       }
       outgoing.values().forEach(each -> each.revalidatePeerCertificate(tlsContext));
@@ -398,8 +398,9 @@ public final class Transport {
   }
 
   /** Returns the current TLS and network problems that need an operator's attention. */
-  public List<LogWarning> warnings() {
-    List<LogWarning> all = new ArrayList<>(tls == null ? List.of() : tls.warnings());
+  public List<LogWarning> tlsAndNetworkWarnings() {
+    List<LogWarning> all =
+        new ArrayList<>(tls == null ? List.of() : tls.certificateAndKeyWarnings());
     if (outgoing.values().stream()
         .anyMatch(OutboundConnection::didConnectFailBecauseSourceIsLoopback)) {
       all.add(
@@ -430,7 +431,7 @@ public final class Transport {
       listening.close().awaitUninterruptibly(timeout.toMillis());
     }
     outgoing.values().forEach(OutboundConnection::close);
-    connectionLimiter.openChannels().forEach(Channels::close);
+    connectionLimiter.openChannels().forEach(NettyChannels::close);
     resolver.shutdownNow();
     loops
         .shutdownGracefully(0, timeout.toMillis(), TimeUnit.MILLISECONDS)

@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix.peers;
 
 import io.ssyncd.log.ClockOffset;
-import io.ssyncd.log.atomix.base.MemberLinkProbeHistory;
+import io.ssyncd.log.atomix.base.LinkDirectionProbeTracker;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -13,8 +13,8 @@ public final class RaftPeer {
   final String name;
 
   private final ClockSamples clock = new ClockSamples();
-  private final MemberLinkProbeHistory responses = new MemberLinkProbeHistory();
-  private final MemberLinkProbeHistory requests = new MemberLinkProbeHistory();
+  private final LinkDirectionProbeTracker responses = new LinkDirectionProbeTracker();
+  private final LinkDirectionProbeTracker requests = new LinkDirectionProbeTracker();
   private byte @Nullable [] statusMessage;
   private boolean probeInFlight;
 
@@ -55,7 +55,7 @@ public final class RaftPeer {
   }
 
   synchronized boolean isReachable() {
-    return responses.hasRecentSuccess(System.nanoTime());
+    return responses.hasRecentSuccessfulProbe(System.nanoTime());
   }
 
   public synchronized @Nullable Duration timeSinceLastResponse() {

@@ -65,14 +65,14 @@ public final class Membership implements ClusterMembershipService {
 
   /** Applies a committed membership change. Called on the state machine's thread. */
   public void apply(long index, byte[] change) {
-    replaceIfNewer(memberList.withChange(index, MemberListChange.decode(change)));
+    replaceMemberListIfNewer(memberList.withChange(index, MemberListChange.decode(change)));
   }
 
   /**
    * Stores and uses a member list from the log, a snapshot or another member. A list that is not
    * newer than the current one is ignored.
    */
-  public synchronized void replaceIfNewer(MemberList newMemberList) {
+  public synchronized void replaceMemberListIfNewer(MemberList newMemberList) {
     if (newMemberList.index() <= memberList.index()) {
       return;
     }

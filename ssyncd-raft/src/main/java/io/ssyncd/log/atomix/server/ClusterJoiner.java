@@ -6,8 +6,8 @@ import io.ssyncd.log.atomix.codec.LastEntry;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
 import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
 import io.ssyncd.log.atomix.roster.ClusterStateResponse;
-import io.ssyncd.log.atomix.roster.LostLogGuard;
 import io.ssyncd.log.atomix.roster.Membership;
+import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -19,7 +19,7 @@ public final class ClusterJoiner {
   private final RaftContext context;
   private final ServerThread thread;
   private final RaftConfigurationTracker configurations;
-  private final LostLogGuard lostLog;
+  private final VotingRestrictionAfterLogLoss lostLog;
   private final ElectionEligibility eligibility;
   private final Membership membership;
   private final Runnable onJoined;
@@ -31,7 +31,7 @@ public final class ClusterJoiner {
       RaftContext context,
       ServerThread thread,
       RaftConfigurationTracker configurations,
-      LostLogGuard lostLog,
+      VotingRestrictionAfterLogLoss lostLog,
       ElectionEligibility eligibility,
       Membership membership,
       Runnable onJoined) {

@@ -27,14 +27,14 @@ public final class LogListenerNotifier {
    * from any thread.
    */
   public void onRoleLeaderOrTermChanged(RaftRoleLeaderAndTerm current) {
-    execute(() -> notifyIfRoleOrLeaderChanged(current));
+    execute(() -> notifyListenerIfRoleOrLeaderChanged(current));
   }
 
   public void notifyHalted(String reason) {
     execute(() -> listener.halted(reason));
   }
 
-  private void notifyIfRoleOrLeaderChanged(RaftRoleLeaderAndTerm current) {
+  private void notifyListenerIfRoleOrLeaderChanged(RaftRoleLeaderAndTerm current) {
     RaftRoleLeaderAndTerm before = lastNotified;
     lastNotified = current;
     boolean isLeader = current.role() == Role.LEADER;

@@ -40,8 +40,9 @@ public final class MemberChangeValidator {
   /**
    * Returns the reason for rejecting a membership change, or null if the change may be proposed.
    */
-  public @Nullable MemberChangeResult findRejection(MemberListChange change, boolean force) {
-    if (!reconfiguration.isLeaderAndHasAppliedEarlierEntries()
+  public @Nullable MemberChangeResult findReasonToRejectChange(
+      MemberListChange change, boolean force) {
+    if (!reconfiguration.isLeaderAndHasAppliedEarlierTerms()
         || membership.memberList().index() == 0) {
       return MemberChangeResult.notLeader(
           config.member()
@@ -50,9 +51,9 @@ public final class MemberChangeValidator {
     }
     if (change instanceof MemberListChange.AddOrUpdate put) {
       MemberChangeResult rejection = validateAddition(put.name(), put.address());
-      return rejection != null ? rejection : checkNoOtherChangePending(put.name());
+      return rejection != null ? rejection : rejectIfAnotherChangeIsPending(put.name());
     } else if (change instanceof MemberListChange.Remove remove) {
-      MemberChangeResult rejection = checkNoOtherChangePending(remove.name());
+      MemberChangeResult rejection = rejectIfAnotherChangeIsPending(remove.name());
       return rejection != null ? rejection : validateRemoval(remove.name(), force);
     }
     return MemberChangeResult.ofInvalidChange("a membership change must add or remove a member");
@@ -76,7 +77,7 @@ public final class MemberChangeValidator {
    * Returns a rejection if another member is still being added or removed, or otherwise null. Only
    * one change may be in progress (Ongaro's dissertation, section 4.1).
    */
-  private @Nullable MemberChangeResult checkNoOtherChangePending(String name) {
+  private @Nullable MemberChangeResult rejectIfAnotherChangeIsPending(String name) {
     MemberList memberList = membership.memberList();
     Map<String, RaftMember> configured = reconfiguration.raftMembersByName();
     TreeSet<String> all = new TreeSet<>(memberList.members().keySet());

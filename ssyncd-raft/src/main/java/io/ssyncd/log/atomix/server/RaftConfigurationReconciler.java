@@ -95,7 +95,7 @@ public final class RaftConfigurationReconciler {
       // A new leader must first apply the entries of earlier terms, so that its member list is
       // current.
       long term = context.getTerm();
-      trackReconfigurationStep(
+      markStepInProgressUntilDoneOrTimedOut(
           submitOperation
               .apply(PendingOperation.forReadBarrier(STEP_TIMEOUT))
               .thenRun(() -> runOnRaftThread(() -> readyTerm = term)),
@@ -109,14 +109,14 @@ public final class RaftConfigurationReconciler {
    * Returns whether this member is the leader and has applied all entries committed in earlier
    * terms.
    */
-  boolean isLeaderAndHasAppliedEarlierEntries() {
+  boolean isLeaderAndHasAppliedEarlierTerms() {
     return context.getRole() == RaftServer.Role.LEADER && readyTerm == context.getTerm();
   }
 
   private void startNextReconfigurationStep() {
     MemberList memberList = membership.memberList();
     if (memberList.index() == 0) {
-      trackReconfigurationStep(
+      markStepInProgressUntilDoneOrTimedOut(
           propose(new MemberListChange.Initialize(memberList.members())),
           "record the initial member list");
       return;
@@ -126,7 +126,8 @@ public final class RaftConfigurationReconciler {
       String name = member.memberId().id();
       if (!memberList.contains(name) && !name.equals(config.member())) {
         LeaveRequest request = LeaveRequest.builder().withMember(member).build();
-        trackReconfigurationStep(requireOk(local.leave.apply(request)), "remove member " + name);
+        markStepInProgressUntilDoneOrTimedOut(
+            failUnlessResponseIsOk(local.leave.apply(request)), "remove member " + name);
         return;
       }
     }
@@ -137,12 +138,13 @@ public final class RaftConfigurationReconciler {
             JoinRequest.builder()
                 .withMember(newRaftMember(name, RaftMember.Type.PROMOTABLE))
                 .build();
-        trackReconfigurationStep(requireOk(local.join.apply(request)), "add member " + name);
+        markStepInProgressUntilDoneOrTimedOut(
+            failUnlessResponseIsOk(local.join.apply(request)), "add member " + name);
         return;
       }
       if (member.getType() != RaftMember.Type.ACTIVE && hasCaughtUpEnoughToBecomeVoter(name)) {
-        trackReconfigurationStep(
-            requireOk(local.reconfigure.apply(buildPromotionRequest(name))),
+        markStepInProgressUntilDoneOrTimedOut(
+            failUnlessResponseIsOk(local.reconfigure.apply(buildPromotionRequest(name))),
             "make " + name + " a voter");
         return;
       }
@@ -186,7 +188,7 @@ public final class RaftConfigurationReconciler {
         .thenAccept(done -> {});
   }
 
-  private static <R extends RaftResponse> CompletableFuture<Void> requireOk(
+  private static <R extends RaftResponse> CompletableFuture<Void> failUnlessResponseIsOk(
       CompletableFuture<R> response) {
     return response.thenAccept(
         raftResponse -> {
@@ -196,7 +198,8 @@ public final class RaftConfigurationReconciler {
         });
   }
 
-  private void trackReconfigurationStep(CompletableFuture<Void> step, String description) {
+  private void markStepInProgressUntilDoneOrTimedOut(
+      CompletableFuture<Void> step, String description) {
     stepInProgress = true;
     var unused =
         step.orTimeout(STEP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)

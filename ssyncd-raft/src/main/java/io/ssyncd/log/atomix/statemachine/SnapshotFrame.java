@@ -198,7 +198,7 @@ public final class SnapshotFrame {
     }
 
     private void readNextChunk() throws IOException {
-      requireRemaining(CHUNK_HEADER_BYTES);
+      requireRemainingBytes(CHUNK_HEADER_BYTES);
       int length = from.readInt();
       int expected = from.readInt();
       if (length < 0 || length > CHUNK_BYTES) {
@@ -212,7 +212,7 @@ public final class SnapshotFrame {
       chunk = new byte[length];
       position = 0;
       if (length > 0) {
-        requireRemaining(length);
+        requireRemainingBytes(length);
         from.read(chunk, 0, length);
         checksum.update(chunk, 0, length);
       }
@@ -227,7 +227,7 @@ public final class SnapshotFrame {
 
     private void verifyStoredTotalLength() throws IOException {
       ended = true;
-      requireRemaining(Long.BYTES);
+      requireRemainingBytes(Long.BYTES);
       long expected = from.readLong();
       if (expected != total) {
         throw new IOException(
@@ -239,7 +239,7 @@ public final class SnapshotFrame {
       }
     }
 
-    private void requireRemaining(int bytes) throws IOException {
+    private void requireRemainingBytes(int bytes) throws IOException {
       if (from.remaining() < bytes) {
         throw new IOException("the snapshot is truncated after " + total + " bytes");
       }

@@ -4,7 +4,7 @@ import io.atomix.storage.buffer.BufferInput;
 import io.atomix.storage.buffer.BufferOutput;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.StateMachine;
-import io.ssyncd.log.atomix.base.AppliedIndex;
+import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.Membership;
@@ -23,14 +23,17 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StateMachineAdapter {
   private final StateMachine machine;
-  private final AppliedIndex applied;
+  private final AppliedIndexTracker applied;
   private final Membership membership;
   private final FatalErrorHandler halt;
   private boolean deferWriting;
   private @Nullable CapturedState deferredState;
 
   public StateMachineAdapter(
-      StateMachine machine, AppliedIndex applied, Membership membership, FatalErrorHandler halt) {
+      StateMachine machine,
+      AppliedIndexTracker applied,
+      Membership membership,
+      FatalErrorHandler halt) {
     this.machine = machine;
     this.applied = applied;
     this.membership = membership;
@@ -93,7 +96,7 @@ public final class StateMachineAdapter {
    * state is written immediately, which happens when Atomix takes its own snapshot because the disk
    * is almost full.
    */
-  void writeSnapshotNowOrCaptureForLater(BufferOutput<?> to) {
+  void writeSnapshotOrCaptureStateInMemory(BufferOutput<?> to) {
     halt.throwIfHalted();
     CapturedState now = new CapturedState();
     if (deferWriting) {
@@ -108,7 +111,7 @@ public final class StateMachineAdapter {
    * the snapshot file later.
    *
    * @param triggerAtomixSnapshot asks Atomix for a snapshot on the state machine's thread, which
-   *     makes Atomix call {@link #writeSnapshotNowOrCaptureForLater}
+   *     makes Atomix call {@link #writeSnapshotOrCaptureStateInMemory}
    */
   public CapturedState captureStateForLaterSnapshotWrite(Runnable triggerAtomixSnapshot) {
     deferWriting = true;
@@ -131,7 +134,7 @@ public final class StateMachineAdapter {
       try {
         machineSnapshot = machine.takeSnapshot();
       } catch (Throwable cause) {
-        throw haltOnFailure(cause);
+        throw haltBecauseSnapshotWriteFailed(cause);
       }
     }
 
@@ -149,11 +152,11 @@ public final class StateMachineAdapter {
         machineSnapshot.writeTo(out);
         out.close();
       } catch (Throwable cause) {
-        throw haltOnFailure(cause);
+        throw haltBecauseSnapshotWriteFailed(cause);
       }
     }
 
-    private FatalErrorHandler.HaltedError haltOnFailure(Throwable cause) {
+    private FatalErrorHandler.HaltedError haltBecauseSnapshotWriteFailed(Throwable cause) {
       return halt.halt(
           "cannot write the snapshot at index "
               + index
@@ -173,7 +176,7 @@ public final class StateMachineAdapter {
       machine.readSnapshot(in);
       in.skipAndVerifyRemainingBytes();
       if (memberList != null) {
-        membership.replaceIfNewer(memberList);
+        membership.replaceMemberListIfNewer(memberList);
       }
       applied.advanceTo(header.lastAppliedIndex());
     } catch (Throwable cause) {

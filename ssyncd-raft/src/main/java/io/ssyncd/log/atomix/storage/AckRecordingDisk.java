@@ -1,13 +1,13 @@
 package io.ssyncd.log.atomix.storage;
 
-import io.ssyncd.log.atomix.disk.AckLedger;
+import io.ssyncd.log.atomix.disk.AcknowledgedIndexFile;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Syncs the Raft log to disk, and then stores the last synced index in the {@link AckLedger}. Both
- * steps finish before this member acknowledges the entries, so that a check at startup can detect
- * the loss of acknowledged entries.
+ * Syncs the Raft log to disk, and then stores the last synced index in the {@link
+ * AcknowledgedIndexFile}. Both steps finish before this member acknowledges the entries, so that a
+ * check at startup can detect the loss of acknowledged entries.
  *
  * <p>A log truncation waits for a running sync, so that the stored index never exceeds the end of
  * the log.
@@ -15,13 +15,13 @@ import org.jspecify.annotations.Nullable;
 public final class AckRecordingDisk implements LogSyncer.FsyncTarget {
   private final LogSyncer.@Nullable FsyncTarget disk;
   private final LogEndTracker logEnd;
-  private final AckLedger acks;
+  private final AcknowledgedIndexFile acks;
 
   /**
    * @param disk syncs the log segments, or null if fsync is disabled
    */
   public AckRecordingDisk(
-      LogSyncer.@Nullable FsyncTarget disk, LogEndTracker logEnd, AckLedger acks) {
+      LogSyncer.@Nullable FsyncTarget disk, LogEndTracker logEnd, AcknowledgedIndexFile acks) {
     this.disk = disk;
     this.logEnd = logEnd;
     this.acks = acks;
@@ -29,7 +29,7 @@ public final class AckRecordingDisk implements LogSyncer.FsyncTarget {
 
   @Override
   public synchronized void sync() throws IOException {
-    LogEndTracker.Position position = logEnd.current();
+    LogEndTracker.Position position = logEnd.endPosition();
     if (disk != null) {
       disk.sync();
     }
@@ -51,7 +51,7 @@ public final class AckRecordingDisk implements LogSyncer.FsyncTarget {
    * Lowers the recorded acknowledged index. Must be called before the log is truncated or reset
    * after that index.
    */
-  synchronized void prepareForTruncationAfter(long index) throws IOException {
+  synchronized void lowerAcknowledgedIndexBeforeTruncation(long index) throws IOException {
     logEnd.truncateTo(index);
     acks.lowerAcknowledgedIndex(index);
     if (disk != null) {

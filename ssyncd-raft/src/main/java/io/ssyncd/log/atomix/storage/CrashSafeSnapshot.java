@@ -66,7 +66,7 @@ final class CrashSafeSnapshot extends Snapshot {
       return openWriter(
           new HaltOnFailureWriter(buffer.position(CONTENT_OFFSET).mark()), descriptor);
     } catch (RuntimeException e) {
-      throw haltOnFailure(e);
+      throw haltBecauseSnapshotSaveFailed(e);
     }
   }
 
@@ -87,7 +87,7 @@ final class CrashSafeSnapshot extends Snapshot {
       try {
         return super.write(bytes, offset, length);
       } catch (RuntimeException e) {
-        throw haltOnFailure(e);
+        throw haltBecauseSnapshotSaveFailed(e);
       }
     }
 
@@ -96,12 +96,12 @@ final class CrashSafeSnapshot extends Snapshot {
       try {
         super.close();
       } catch (RuntimeException e) {
-        throw haltOnFailure(e);
+        throw haltBecauseSnapshotSaveFailed(e);
       }
     }
   }
 
-  private FatalErrorHandler.HaltedError haltOnFailure(Exception cause) {
+  private FatalErrorHandler.HaltedError haltBecauseSnapshotSaveFailed(Exception cause) {
     return halt.halt("cannot save the snapshot at index " + index() + ": " + cause, cause);
   }
 
@@ -137,7 +137,7 @@ final class CrashSafeSnapshot extends Snapshot {
       renamed = true;
       directorySync.sync();
     } catch (IOException e) {
-      throw haltOnFailure(e);
+      throw haltBecauseSnapshotSaveFailed(e);
     }
   }
 

@@ -75,7 +75,7 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     void run() throws IOException;
   }
 
-  private void runOrHalt(IoAction step) {
+  private void runAndHaltOnIoError(IoAction step) {
     halt.throwIfHalted();
     try {
       step.run();
@@ -86,7 +86,7 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
 
   @Override
   public <T extends RaftLogEntry> Indexed<T> append(T entry) {
-    runOrHalt(preallocator::preallocateSpaceForNextEntry);
+    runAndHaltOnIoError(preallocator::preallocateSpaceForNextEntry);
     Indexed<T> appended;
     try {
       appended = delegate.append(entry);
@@ -100,8 +100,8 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
       throw halt.halt("cannot write to the Raft log, probably because the disk is full: " + e, e);
     }
     logEnd.advanceTo(entry.term(), appended.index());
-    syncer.markDirty();
-    runOrHalt(() -> preallocator.onAppended(appended.size()));
+    syncer.markLogUnsynced();
+    runAndHaltOnIoError(() -> preallocator.onAppended(appended.size()));
     return appended;
   }
 
@@ -121,9 +121,9 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
                 + index
                 + " because committed entries would be lost");
       }
-      prepareForTruncation(index);
+      lowerAcknowledgedIndexAndMarkUnsynced(index);
       delegate.truncate(index);
-      runOrHalt(this::zeroStaleBytesAfterLogEndAndSync);
+      runAndHaltOnIoError(this::zeroStaleBytesAfterLogEndAndSync);
     }
   }
 
@@ -135,8 +135,8 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
    * is safe, because committed entries are identical on the leader and the follower.
    *
    * <p>When the log is discarded, the Raft server's main log reader is reset too, because the
-   * reader's segment may have been closed (see {@link ReaderSafeCompaction}). Atomix itself resets
-   * the reader that feeds the state machine.
+   * reader's segment may have been closed (see {@link RaftLogCompactor}). Atomix itself resets the
+   * reader that feeds the state machine.
    */
   @Override
   public void reset(long index) {
@@ -147,11 +147,11 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     // acknowledged, or the startup check would report them as lost after a crash. The snapshot now
     // holds those entries, and this member votes only for candidates whose logs reach the
     // snapshot's index (Raft paper, section 5.4.1).
-    prepareForTruncation(0);
+    lowerAcknowledgedIndexAndMarkUnsynced(0);
     delegate.reset(index);
     reader.reset(index);
-    logEnd.advanceTo(logEnd.current().term(), delegate.getLastIndex());
-    runOrHalt(this::zeroStaleBytesAfterLogEndAndSync);
+    logEnd.advanceTo(logEnd.endPosition().term(), delegate.getLastIndex());
+    runAndHaltOnIoError(this::zeroStaleBytesAfterLogEndAndSync);
   }
 
   /**
@@ -165,12 +165,12 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     }
   }
 
-  private void prepareForTruncation(long index) {
+  private void lowerAcknowledgedIndexAndMarkUnsynced(long index) {
     if (index < delegate.getLastIndex()) {
       counters.truncations.increment();
     }
-    runOrHalt(() -> ledger.prepareForTruncationAfter(index));
-    syncer.markDirty();
+    runAndHaltOnIoError(() -> ledger.lowerAcknowledgedIndexBeforeTruncation(index));
+    syncer.markLogUnsynced();
   }
 
   @Override

@@ -23,7 +23,7 @@ public final class LogEndTracker {
     position = new Position(term, index);
   }
 
-  Position current() {
+  Position endPosition() {
     return position;
   }
 

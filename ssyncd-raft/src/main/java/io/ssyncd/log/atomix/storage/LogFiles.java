@@ -155,7 +155,7 @@ public final class LogFiles {
    * Deletes the compacted log segments and corrupt snapshots that the latest snapshot has
    * superseded.
    */
-  void deleteObsoleteFiles() throws IOException {
+  void deleteCompactedSegmentsAndCorruptSnapshots() throws IOException {
     compactedSegments().deleteCompactedSegmentFiles();
     SnapshotFiles.deleteQuarantinedSnapshots(directory);
   }

@@ -56,7 +56,7 @@ public final class LogSyncer {
   }
 
   /** Records that the log has changes that are not synced yet. */
-  synchronized void markDirty() {
+  synchronized void markLogUnsynced() {
     dirty = disk != null;
   }
 

@@ -70,8 +70,8 @@ public final class RaftConfigurationFile {
    * @param serializedConfiguration the Raft configuration in Atomix's serialised form
    * @throws LogRefusedException if the files cannot be written
    */
-  public static void overwriteFileAndBackup(Path directory, byte[] serializedConfiguration)
-      throws LogRefusedException {
+  public static void overwriteMembershipFileAndItsBackup(
+      Path directory, byte[] serializedConfiguration) throws LogRefusedException {
     RaftConfigurationFile configurationFile = new RaftConfigurationFile(directory);
     configurationFile.backupCopy.write(serializedConfiguration);
     configurationFile.overwriteMembershipFile(serializedConfiguration);
@@ -83,7 +83,7 @@ public final class RaftConfigurationFile {
       byte[] stored = Files.size(file) > MAX_BYTES ? new byte[0] : Files.readAllBytes(file);
       if (backupContent == null) {
         backupCopy.write(validateAndExtractConfiguration(stored));
-      } else if (!Arrays.equals(backupContent, extractPayloadAfterHeader(stored))) {
+      } else if (!Arrays.equals(backupContent, extractPayloadIfHeaderIsValid(stored))) {
         log.warn(
             "The membership file {} differs from its backup copy. Restoring it from {}.",
             file,
@@ -136,7 +136,7 @@ public final class RaftConfigurationFile {
             + ": "
             + problem
             + ". "
-            + RejoinInstructions.formatRecoverySteps(directory));
+            + RejoinInstructions.formatStepsToRejoinWithEmptyLog(directory));
   }
 
   /**
@@ -144,7 +144,7 @@ public final class RaftConfigurationFile {
    */
   private byte[] validateAndExtractConfiguration(byte[] fileBytes) throws LogRefusedException {
     String problem = findProblem(fileBytes);
-    byte[] content = extractPayloadAfterHeader(fileBytes);
+    byte[] content = extractPayloadIfHeaderIsValid(fileBytes);
     if (problem != null || content == null) {
       throw unreadableException(String.valueOf(problem));
     }
@@ -152,7 +152,7 @@ public final class RaftConfigurationFile {
   }
 
   /** Returns the payload that follows the file's header, or null if the header is invalid. */
-  private static byte @Nullable [] extractPayloadAfterHeader(byte[] bytes) {
+  private static byte @Nullable [] extractPayloadIfHeaderIsValid(byte[] bytes) {
     ByteBuffer in = ByteBuffer.wrap(bytes);
     if (in.remaining() < HEADER_BYTES || in.get() != 1) {
       return null;
@@ -164,7 +164,7 @@ public final class RaftConfigurationFile {
   }
 
   private static @Nullable String findProblem(byte[] bytes) {
-    byte[] encoded = extractPayloadAfterHeader(bytes);
+    byte[] encoded = extractPayloadIfHeaderIsValid(bytes);
     if (encoded == null) {
       return "the file is truncated or its header is damaged";
     }

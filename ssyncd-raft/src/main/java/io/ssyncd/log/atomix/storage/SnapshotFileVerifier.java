@@ -140,7 +140,7 @@ final class SnapshotFileVerifier {
   private static long verifySnapshot(Path file) throws IOException {
     long size = Files.size(file);
     if (size < HEADER_BYTES) {
-      throw truncatedHeaderException(size);
+      throw newTruncatedHeaderException(size);
     }
     try (Buffer in = FileBuffer.allocate(file.toFile(), HEADER_BYTES)) {
       long index = in.readLong(0);
@@ -156,7 +156,7 @@ final class SnapshotFileVerifier {
         return 0;
       }
       if (size < HEADER_BYTES + Integer.BYTES) {
-        throw truncatedHeaderException(size);
+        throw newTruncatedHeaderException(size);
       }
       int length = in.position(HEADER_BYTES).readInt();
       if (length < 0 || length > size - HEADER_BYTES - Integer.BYTES) {
@@ -171,7 +171,7 @@ final class SnapshotFileVerifier {
     }
   }
 
-  private static IOException truncatedHeaderException(long size) {
+  private static IOException newTruncatedHeaderException(long size) {
     return new IOException("the header is truncated after " + size + " bytes");
   }
 

@@ -109,12 +109,12 @@ public final class SnapshotTaker {
    * Finalises a written snapshot if it is ready, or starts a new snapshot if one is due or
    * requested.
    */
-  public void finalizeOrStartSnapshotIfNeeded() {
+  public void finalizeWrittenSnapshotOrStartNewIfDue() {
     WrittenSnapshot pending = awaitingFinalization;
     if (pending != null) {
-      if (isReadyToFinalize(pending)) {
+      if (mayFinalizeSnapshotAndCompactLog(pending)) {
         awaitingFinalization = null;
-        finalizeSnapshot(pending);
+        finalizeSnapshotAndCompactLog(pending);
       }
     } else if (!writing && (!currentWaiters.isEmpty() || isSnapshotDue())) {
       startSnapshot();
@@ -134,14 +134,14 @@ public final class SnapshotTaker {
     pendingRequests.add(done);
     var unused = done.whenComplete((ok, error) -> pendingRequests.remove(done));
     executeUnlessStopped(
-        () -> registerSnapshotRequest(done, appendNoOp), context.getThreadContext());
+        () -> addWaiterForNextSnapshot(done, appendNoOp), context.getThreadContext());
     if (stopped) {
       stop();
     }
     return done;
   }
 
-  private void registerSnapshotRequest(CompletableFuture<Void> done, Runnable appendNoOp) {
+  private void addWaiterForNextSnapshot(CompletableFuture<Void> done, Runnable appendNoOp) {
     onWritten = appendNoOp;
     // A snapshot that is already in progress may lack recent entries. In that case, make the caller
     // wait for the next snapshot instead of the current one.
@@ -195,15 +195,15 @@ public final class SnapshotTaker {
       // Skip the snapshot, because the current snapshot already covers the last applied index. A
       // new snapshot could even hold older state than the current one. If the current one came from
       // the leader, Atomix loads it into the state machine only when it applies the next entry.
-      executeUnlessStopped(this::onSnapshotAlreadyUpToDate, context.getThreadContext());
+      executeUnlessStopped(this::completeRequestsWithoutNewSnapshot, context.getThreadContext());
       return;
     }
     String failure = "cannot write the snapshot at index " + index;
     try {
       Snapshot snapshot = context.getSnapshotStore().newSnapshot(index, new WallClockTimestamp());
-      List<ServiceSnapshot> parts = new ArrayList<>();
+      List<AtomixServiceSnapshot> parts = new ArrayList<>();
       for (RaftServiceContext service : context.getServices()) {
-        parts.add(new ServiceSnapshot(service, replica, snapshot));
+        parts.add(new AtomixServiceSnapshot(service, replica, snapshot));
       }
       runOnWriterThread(() -> writeSnapshotFile(snapshot, parts), failure);
     } catch (RuntimeException e) {
@@ -235,7 +235,7 @@ public final class SnapshotTaker {
     }
   }
 
-  private void writeSnapshotFile(Snapshot snapshot, List<ServiceSnapshot> serviceSnapshots) {
+  private void writeSnapshotFile(Snapshot snapshot, List<AtomixServiceSnapshot> serviceSnapshots) {
     long bytes;
     try (SnapshotWriter to = snapshot.openWriter()) {
       serviceSnapshots.forEach(part -> part.writeTo(to.buffer()));
@@ -252,7 +252,7 @@ public final class SnapshotTaker {
    * Completes the pending requests without a new snapshot, because the current one already covers
    * the last applied index.
    */
-  private void onSnapshotAlreadyUpToDate() {
+  private void completeRequestsWithoutNewSnapshot() {
     writing = false;
     completeSnapshotRequests();
   }
@@ -265,7 +265,7 @@ public final class SnapshotTaker {
     }
   }
 
-  private boolean isReadyToFinalize(WrittenSnapshot writtenSnapshot) {
+  private boolean mayFinalizeSnapshotAndCompactLog(WrittenSnapshot writtenSnapshot) {
     if (System.nanoTime() - writtenSnapshot.writtenAtNanos > MAX_FINALIZE_DELAY_NANOS) {
       return true;
     }
@@ -284,7 +284,7 @@ public final class SnapshotTaker {
     return true;
   }
 
-  private void finalizeSnapshot(WrittenSnapshot writtenSnapshot) {
+  private void finalizeSnapshotAndCompactLog(WrittenSnapshot writtenSnapshot) {
     writing = true;
     runOnWriterThread(
         () -> {
@@ -300,7 +300,7 @@ public final class SnapshotTaker {
 
   private void compactLogUpToSnapshot(WrittenSnapshot writtenSnapshot) {
     try {
-      ReaderSafeCompaction.compact(
+      RaftLogCompactor.compact(
           context, files.compactedSegments(), writtenSnapshot.snapshot.index());
     } catch (IOException e) {
       throw halt.halt(
@@ -310,16 +310,16 @@ public final class SnapshotTaker {
     runOnWriterThread(
         () -> {
           try {
-            files.deleteObsoleteFiles();
+            files.deleteCompactedSegmentsAndCorruptSnapshots();
           } catch (IOException e) {
             throw new UncheckedIOException(e);
           }
-          executeUnlessStopped(() -> onCompacted(writtenSnapshot), context.getThreadContext());
+          executeUnlessStopped(() -> onLogCompacted(writtenSnapshot), context.getThreadContext());
         },
         "cannot delete the log segments before index " + writtenSnapshot.snapshot.index());
   }
 
-  private void onCompacted(WrittenSnapshot writtenSnapshot) {
+  private void onLogCompacted(WrittenSnapshot writtenSnapshot) {
     writing = false;
     lastSnapshotBytes = writtenSnapshot.sizeBytes;
     log.info(

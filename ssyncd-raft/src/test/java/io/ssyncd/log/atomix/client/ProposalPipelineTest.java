@@ -13,7 +13,7 @@ import io.atomix.protocols.raft.protocol.KeepAliveResponse;
 import io.atomix.protocols.raft.protocol.OpenSessionResponse;
 import io.atomix.protocols.raft.protocol.RaftResponse;
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.log.atomix.base.AppliedIndex;
+import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.ProposalResponse;
@@ -89,13 +89,13 @@ class ProposalPipelineTest {
         };
     pipeline =
         new ProposalPipeline(
-            new ClientSessionRequests(
+            new RaftClientRequestSender(
                 server,
                 MemberId.from("m1"),
                 new StateMachineServiceType(
                     new StateMachineAdapter(
                         null,
-                        new AppliedIndex(Runnable::run),
+                        new AppliedIndexTracker(Runnable::run),
                         null,
                         new FatalErrorHandler(why -> {}))),
                 Duration.ofSeconds(60)),

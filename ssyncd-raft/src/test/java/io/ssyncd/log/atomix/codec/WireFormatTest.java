@@ -28,7 +28,7 @@ import io.atomix.protocols.raft.storage.log.entry.CommandEntry;
 import io.atomix.protocols.raft.storage.log.entry.ConfigurationEntry;
 import io.atomix.protocols.raft.storage.log.entry.InitializeEntry;
 import io.atomix.utils.serializer.Serializer;
-import io.ssyncd.log.atomix.base.AppliedIndex;
+import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
@@ -92,7 +92,10 @@ class WireFormatTest {
         .withServiceType(
             new StateMachineServiceType(
                 new StateMachineAdapter(
-                    null, new AppliedIndex(Runnable::run), null, new FatalErrorHandler(w -> {}))))
+                    null,
+                    new AppliedIndexTracker(Runnable::run),
+                    null,
+                    new FatalErrorHandler(w -> {}))))
         .withServiceConfig(config)
         .withReadConsistency(ReadConsistency.SEQUENTIAL)
         .withMinTimeout(1)

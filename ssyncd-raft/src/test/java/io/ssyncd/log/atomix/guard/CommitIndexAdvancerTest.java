@@ -68,7 +68,9 @@ class CommitIndexAdvancerTest {
   private static void runCommitCheck(StandaloneRaftServer server) throws Exception {
     CommitIndexAdvancer check =
         new CommitIndexAdvancer(
-            server.context, new LastContactTracker(), new LeaderAppenderAccess(server.context));
+            server.context,
+            new LastContactTracker(),
+            new AtomixLeaderCommitInvoker(server.context));
     new ServerThread(server.context).runAndWait(check::advanceCommitIndex, SOON);
   }
 

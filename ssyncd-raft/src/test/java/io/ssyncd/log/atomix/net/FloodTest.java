@@ -68,10 +68,10 @@ class FloodTest {
                   identity,
                   List.of(),
                   TestCertificates.forMember("test", name),
-                  PartitionFilter.ALLOW_ALL);
+                  NetworkFaultInjector.ALLOW_ALL);
           case "key" ->
-              Transport.withSharedKey(identity, List.of(), key(), PartitionFilter.ALLOW_ALL);
-          default -> new Transport(identity, PartitionFilter.ALLOW_ALL);
+              Transport.withSharedKey(identity, List.of(), key(), NetworkFaultInjector.ALLOW_ALL);
+          default -> new Transport(identity, NetworkFaultInjector.ALLOW_ALL);
         });
   }
 

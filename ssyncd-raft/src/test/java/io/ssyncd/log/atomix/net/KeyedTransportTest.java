@@ -55,12 +55,13 @@ class KeyedTransportTest {
             new TransportIdentity("test", name, members),
             List.of(),
             key(key),
-            PartitionFilter.ALLOW_ALL));
+            NetworkFaultInjector.ALLOW_ALL));
   }
 
   private Transport startWithoutKey(String name) throws IOException {
     return echoes.startWithEchoHandler(
-        new Transport(new TransportIdentity("test", name, members), PartitionFilter.ALLOW_ALL));
+        new Transport(
+            new TransportIdentity("test", name, members), NetworkFaultInjector.ALLOW_ALL));
   }
 
   private static long wrongKeys(Transport of) {

@@ -49,7 +49,7 @@ class SlowPeerTest {
             new TransportIdentity("test", name, echoes.members),
             List.of(),
             TestCertificates.forMember("test", name),
-            PartitionFilter.ALLOW_ALL));
+            NetworkFaultInjector.ALLOW_ALL));
   }
 
   /** Returns the log lines that mention the address, which excludes lines from concurrent tests. */

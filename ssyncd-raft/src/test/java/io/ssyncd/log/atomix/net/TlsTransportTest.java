@@ -52,7 +52,7 @@ class TlsTransportTest {
             new TransportIdentity("test", name, members),
             java.util.List.of(),
             files,
-            PartitionFilter.ALLOW_ALL));
+            NetworkFaultInjector.ALLOW_ALL));
   }
 
   private Transport start(String name) throws Exception {
@@ -72,8 +72,8 @@ class TlsTransportTest {
     byte[] large = new byte[TransportFrame.MAX_BYTES - 100];
     assertThat(a.sendRequest("b", "echo", large, TIMEOUT).get(20, TimeUnit.SECONDS))
         .isEqualTo(large);
-    assertThat(a.warnings()).isEmpty();
-    assertThat(a.connectionFailure("b")).isNull();
+    assertThat(a.tlsAndNetworkWarnings()).isEmpty();
+    assertThat(a.reasonNotConnected("b")).isNull();
   }
 
   @Test
@@ -88,7 +88,7 @@ class TlsTransportTest {
     Transport a = start("a", TestCertificates.forMember("stranger", "test", "a"));
     Transport b = start("b");
     awaitFailure(a, "b", "the certificate of ssyncd://test/b was signed by another CA");
-    assertThat(a.connectionFailure("b")).contains("was signed by another CA");
+    assertThat(a.reasonNotConnected("b")).contains("was signed by another CA");
     assertThat(count(a, "tls_failures")).isPositive();
     await().atMost(TIMEOUT).until(() -> count(b, "tls_failures") > 0);
     assertThat(count(b, "strangers")).isZero();
@@ -188,7 +188,8 @@ class TlsTransportTest {
     Transport b = start("b");
     Transport a =
         echoes.startWithEchoHandler(
-            new Transport(new TransportIdentity("test", "a", members), PartitionFilter.ALLOW_ALL));
+            new Transport(
+                new TransportIdentity("test", "a", members), NetworkFaultInjector.ALLOW_ALL));
     awaitFailure(a, "b", "remote member uses TLS");
     assertThat(count(b, "mixed_transports")).isPositive();
   }
@@ -197,7 +198,8 @@ class TlsTransportTest {
   void tlsClientLearnsThatServerUsesPlainText() throws Exception {
     Transport b =
         echoes.startWithEchoHandler(
-            new Transport(new TransportIdentity("test", "b", members), PartitionFilter.ALLOW_ALL));
+            new Transport(
+                new TransportIdentity("test", "b", members), NetworkFaultInjector.ALLOW_ALL));
     Transport a = start("a");
     awaitFailure(a, "b", "peer uses plain text");
     assertThat(count(b, "mixed_transports")).isPositive();
@@ -235,7 +237,9 @@ class TlsTransportTest {
     Transport a = start("a", files);
     Transport b = start("b");
     assertThat(echo(a, "b")).isEqualTo("hi");
-    assertThat(a.warnings()).extracting(LogWarning::code).containsExactly("certificate-expires");
+    assertThat(a.tlsAndNetworkWarnings())
+        .extracting(LogWarning::code)
+        .containsExactly("certificate-expires");
 
     TestCertificates.replace(files, TestCertificates.forMember("test", "a"));
 
@@ -247,7 +251,7 @@ class TlsTransportTest {
               echo(b, "a");
               return count(a, "tls_renewals") == 1 && count(a, "connects") == 2;
             });
-    assertThat(a.warnings()).isEmpty();
+    assertThat(a.tlsAndNetworkWarnings()).isEmpty();
   }
 
   @Tag("long")
@@ -258,8 +262,8 @@ class TlsTransportTest {
     start("b");
     String key = Files.readString(files.key());
     Files.writeString(files.key(), "oops");
-    await().atMost(Duration.ofSeconds(30)).until(() -> !a.warnings().isEmpty());
-    assertThat(a.warnings())
+    await().atMost(Duration.ofSeconds(30)).until(() -> !a.tlsAndNetworkWarnings().isEmpty());
+    assertThat(a.tlsAndNetworkWarnings())
         .singleElement()
         .satisfies(
             warning -> {
@@ -270,7 +274,7 @@ class TlsTransportTest {
     assertThat(count(a, "tls_renewal_failures")).isEqualTo(1);
 
     Files.writeString(files.key(), key);
-    await().atMost(Duration.ofSeconds(30)).until(() -> a.warnings().isEmpty());
+    await().atMost(Duration.ofSeconds(30)).until(() -> a.tlsAndNetworkWarnings().isEmpty());
   }
 
   @Test

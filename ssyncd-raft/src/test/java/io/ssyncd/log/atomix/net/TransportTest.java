@@ -48,7 +48,7 @@ class TransportTest {
     started.forEach(transport -> transport.stop(SECOND));
   }
 
-  private Transport start(String name, String cluster, PartitionFilter partitionFilter)
+  private Transport start(String name, String cluster, NetworkFaultInjector partitionFilter)
       throws IOException {
     Transport transport =
         new Transport(new TransportIdentity(cluster, name, members), partitionFilter);
@@ -64,7 +64,7 @@ class TransportTest {
   }
 
   private Transport start(String name) throws IOException {
-    return start(name, "test", PartitionFilter.ALLOW_ALL);
+    return start(name, "test", NetworkFaultInjector.ALLOW_ALL);
   }
 
   private static String echo(Transport from, String to) throws Exception {
@@ -169,7 +169,7 @@ class TransportTest {
 
   @Test
   void rejectsPeerWithDifferentClusterName() throws Exception {
-    Transport a = start("a", "elsewhere", PartitionFilter.ALLOW_ALL);
+    Transport a = start("a", "elsewhere", NetworkFaultInjector.ALLOW_ALL);
     Transport b = start("b");
     assertThatThrownBy(() -> a.sendRequest("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
         .hasMessageMatching(".*cluster test\\b.*\\belsewhere\\b.*");
@@ -349,7 +349,7 @@ class TransportTest {
     Transport here = start("a");
     members.put("c", new TransportIdentity.MemberEndpoint("127.0.0.3", members.get("b").port()));
     Transport nonMember =
-        new Transport(new TransportIdentity("test", "c", members), PartitionFilter.ALLOW_ALL);
+        new Transport(new TransportIdentity("test", "c", members), NetworkFaultInjector.ALLOW_ALL);
     started.add(nonMember);
     await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
     await()
@@ -367,13 +367,13 @@ class TransportTest {
         new Transport(
             new TransportIdentity("test", "a", members),
             List.of(io.ssyncd.log.AddressRange.parse("127.0.0.0/30")),
-            PartitionFilter.ALLOW_ALL);
+            NetworkFaultInjector.ALLOW_ALL);
     here.registerHandler("echo", (from, bytes) -> CompletableFuture.completedFuture(bytes));
     here.start();
     started.add(here);
     members.put("c", new TransportIdentity.MemberEndpoint("127.0.0.3", members.get("b").port()));
     Transport nonMember =
-        new Transport(new TransportIdentity("test", "c", members), PartitionFilter.ALLOW_ALL);
+        new Transport(new TransportIdentity("test", "c", members), NetworkFaultInjector.ALLOW_ALL);
     started.add(nonMember);
     await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
     await()

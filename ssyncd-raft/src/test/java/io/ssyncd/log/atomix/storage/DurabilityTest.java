@@ -14,7 +14,7 @@ import io.ssyncd.log.atomix.AtomixLog;
 import io.ssyncd.log.atomix.AtomixLogTest;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
-import io.ssyncd.log.atomix.net.PartitionFilter;
+import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -74,7 +74,7 @@ public class DurabilityTest {
 
   private AtomixLog create(LogConfig config) {
     HeldDisk disk = disks.computeIfAbsent(config.member(), name -> new HeldDisk());
-    return new AtomixLog(config, AtomixLogTest.SMALL, PartitionFilter.ALLOW_ALL, disk);
+    return new AtomixLog(config, AtomixLogTest.SMALL, NetworkFaultInjector.ALLOW_ALL, disk);
   }
 
   @Test
@@ -212,15 +212,15 @@ public class DurabilityTest {
       assertThat(disk.syncs).hasValue(1);
       assertThat(syncer.whenSynced()).isDone();
       disk.hold();
-      syncer.markDirty();
+      syncer.markLogUnsynced();
       CompletableFuture<Void> first = syncer.whenSynced();
       await().until(() -> disk.permits.getQueueLength() == 1);
       // Nothing was written since the running sync started, so no second sync is needed.
       assertThat(syncer.whenSynced()).isSameAs(first);
-      syncer.markDirty();
+      syncer.markLogUnsynced();
       CompletableFuture<Void> second = syncer.whenSynced();
       assertThat(second).isNotSameAs(first);
-      syncer.markDirty();
+      syncer.markLogUnsynced();
       assertThat(syncer.whenSynced()).isSameAs(second);
       assertThat(first).isNotDone();
       disk.release();

@@ -1,0 +1,98 @@
+package io.ssyncd.ctl.client;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+
+/**
+ * Waits for a newly started daemon to open its control socket, because scripts often query the
+ * daemon immediately after starting it.
+ *
+ * <p>Only a daemon process younger than the maximum startup time counts as starting. An older
+ * process has presumably finished starting and listens on a different socket.
+ */
+public final class DaemonStartupWaiter {
+  /** The longest time that a new daemon may need to open its control socket. */
+  static final Duration MAX_STARTUP_TIME = Duration.ofSeconds(10);
+
+  private static final Duration POLL = Duration.ofMillis(50);
+  private static final String MAIN = "io.ssyncd.daemon.Main";
+
+  /**
+   * The index of the process start time among the fields that follow the command name in {@code
+   * /proc/PID/stat}.
+   */
+  private static final int START_TIME_FIELD = 19;
+
+  /** USER_HZ, the unit of times in /proc on every architecture that Java runs on. */
+  private static final double TICKS_PER_SECOND = 100;
+
+  private final Duration maxStartupTime;
+  private final long deadlineNanos;
+
+  /**
+   * Starts the wait.
+   *
+   * @param maxStartupTime the maximum wait, and also the maximum age of a daemon process that
+   *     counts as starting
+   */
+  public DaemonStartupWaiter(Duration maxStartupTime) {
+    this.maxStartupTime = maxStartupTime;
+    this.deadlineNanos = System.nanoTime() + maxStartupTime.toNanos();
+  }
+
+  /**
+   * Sleeps briefly and returns true if a daemon is starting. Returns false if no daemon is starting
+   * or the deadline has passed.
+   */
+  public boolean sleepIfDaemonIsStarting() {
+    if (System.nanoTime() - deadlineNanos >= 0 || !existsRecentlyStartedDaemonProcess()) {
+      return false;
+    }
+    try {
+      Thread.sleep(POLL.toMillis());
+      return true;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
+    }
+  }
+
+  private boolean existsRecentlyStartedDaemonProcess() {
+    try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
+      double uptime =
+          Double.parseDouble(Files.readString(Path.of("/proc/uptime")).split(" ", 2)[0]);
+      for (Path process : processes) {
+        if (isRecentlyStartedDaemonProcess(process, uptime)) {
+          return true;
+        }
+      }
+    } catch (IOException | NumberFormatException e) {
+      return false; // Without /proc, a starting daemon cannot be detected.
+    }
+    return false;
+  }
+
+  private boolean isRecentlyStartedDaemonProcess(
+      Path procPidDirectory, double systemUptimeSeconds) {
+    try {
+      String stat = Files.readString(procPidDirectory.resolve("stat"), StandardCharsets.ISO_8859_1);
+      String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
+      double age =
+          systemUptimeSeconds - Long.parseLong(fields[START_TIME_FIELD]) / TICKS_PER_SECOND;
+      if (age > maxStartupTime.toSeconds()) {
+        return false;
+      }
+      String line =
+          Files.readString(procPidDirectory.resolve("cmdline"), StandardCharsets.ISO_8859_1);
+      return line.contains("\0" + MAIN + "\0") || line.contains("/ssyncd\0");
+    } catch (IOException | NumberFormatException e) {
+      // Ignore the error, which means that the process has exited or that this user cannot read its
+      // /proc entry.
+      return false;
+    }
+  }
+}

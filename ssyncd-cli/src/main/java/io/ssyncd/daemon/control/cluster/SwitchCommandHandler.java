@@ -1,0 +1,52 @@
+package io.ssyncd.daemon.control.cluster;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.UnknownFarmException;
+import java.io.IOException;
+import java.time.Duration;
+
+/** Handles {@code switch}, which transfers leadership to this member or away from this member. */
+public final class SwitchCommandHandler implements ControlHandler {
+  private final SyncNode node;
+  private final Duration extraHandoverTime;
+
+  public SwitchCommandHandler(SyncNode node, Duration extraHandoverTime) {
+    this.node = node;
+    this.extraHandoverTime = extraHandoverTime;
+  }
+
+  @Override
+  public void handle(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    NodeStatus status = node.status();
+    boolean isLeader = status.role().equals("leader");
+    String to = request.path("to").asText();
+    PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
+    switch (to) {
+      case "master" -> {
+        if (!isLeader) {
+          handOver.transferLeadership(status.node(), reply);
+        }
+      }
+      case "backup" -> {
+        if (isLeader) {
+          handOver.transferLeadership(null, reply);
+        }
+      }
+      default ->
+          throw new IllegalArgumentException("specify the role to switch to: master or backup");
+    }
+    ObjectNode result = JsonNodeFactory.instance.objectNode();
+    if (handOver.successorProblemIgnoredByForceOption() != null) {
+      result.put("forced", handOver.successorProblemIgnoredByForceOption());
+    }
+    reply.sendResult(ExitCode.OK, result);
+  }
+}

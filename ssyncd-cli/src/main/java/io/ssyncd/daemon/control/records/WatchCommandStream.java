@@ -1,0 +1,238 @@
+package io.ssyncd.daemon.control.records;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.ClearOrPurgeWatermark;
+import io.ssyncd.table.TableListener;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Streams changes of the replicated state to one {@code ssyncdctl watch} client, in log order. Each
+ * change is a JSON item with the fields {@code index} (the log index) and {@code op} (put, delete,
+ * clear or restored).
+ *
+ * <p>The stream also contains items that have a log index but no {@code op}. Such an item is sent:
+ *
+ * <ul>
+ *   <li>for a log entry that does not match the client's filter;
+ *   <li>as a heartbeat every {@link #HEARTBEAT_INTERVAL};
+ *   <li>once, to notify the client that its search skipped secret session keys.
+ * </ul>
+ *
+ * <p>A client that falls more than {@value #MAX_QUEUED_CHANGES} changes behind receives an error
+ * and is disconnected.
+ */
+final class WatchCommandStream implements TableListener {
+  /** The maximum number of changes queued for one client. */
+  static final int MAX_QUEUED_CHANGES = 1 << 18;
+
+  /** The idle time after which the client is sent a heartbeat. */
+  static final Duration HEARTBEAT_INTERVAL = Duration.ofSeconds(5);
+
+  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
+
+  private final BlockingQueue<QueuedStateChange> queue = new LinkedBlockingQueue<>();
+  private final AtomicInteger depth = new AtomicInteger();
+  private final ChangeFilter filter;
+  private final SecretRedactor redactor;
+  private final Predicate<SessionKey> existsUnderOtherKey;
+  private volatile boolean overrun;
+  private volatile boolean evicted;
+
+  /**
+   * Creates a change stream for one client.
+   *
+   * <p>A session's key can change. For example, a key that identifies the Pound service by its
+   * position in pound.cfg may be replaced by a key with the service's name. The stream omits the
+   * deletion of the old key, because the session still exists.
+   *
+   * @param filter selects the changes to send
+   * @param redactor hides secret session keys
+   * @param existsUnderOtherKey tests whether a deleted session still exists under another key
+   */
+  WatchCommandStream(
+      ChangeFilter filter, SecretRedactor redactor, Predicate<SessionKey> existsUnderOtherKey) {
+    this.filter = filter;
+    this.redactor = redactor;
+    this.existsUnderOtherKey = existsUnderOtherKey;
+  }
+
+  /**
+   * A queued change to the replicated state: either an applied log entry or, if {@code
+   * isSnapshotRestore} is true, a snapshot that replaced the entire state.
+   */
+  private record QueuedStateChange(long index, @Nullable Entry entry, boolean isSnapshotRestore) {
+    static QueuedStateChange ofLogEntry(long logIndex, @Nullable Entry entry) {
+      return new QueuedStateChange(logIndex, entry, /* isSnapshotRestore= */ false);
+    }
+
+    static QueuedStateChange ofSnapshotRestore(long index) {
+      return new QueuedStateChange(index, null, /* isSnapshotRestore= */ true);
+    }
+
+    /**
+     * Returns how much of the client's queue capacity this change uses: one unit for the log entry,
+     * plus one unit for each record mutation in the entry.
+     */
+    int queueSlotsUsed() {
+      return 1 + mutationsInLogEntry(entry).size();
+    }
+  }
+
+  @Override
+  public void applied(long index, @Nullable Entry entry, Outcome outcome) {
+    enqueue(QueuedStateChange.ofLogEntry(index, outcome == Outcome.APPLIED ? entry : null));
+  }
+
+  @Override
+  public void restored(long index) {
+    enqueue(QueuedStateChange.ofSnapshotRestore(index));
+  }
+
+  private void enqueue(QueuedStateChange change) {
+    if (overrun || depth.addAndGet(change.queueSlotsUsed()) > MAX_QUEUED_CHANGES) {
+      overrun = true;
+    } else {
+      queue.add(change);
+    }
+  }
+
+  /**
+   * Ends the stream to free a control connection for a newer client. May be called from any thread.
+   */
+  void evictToMakeRoomForNewClient() {
+    evicted = true;
+    // The streaming thread may be blocked on the empty queue. Add a dummy entry to wake the thread,
+    // so that it ends the stream immediately.
+    queue.add(QueuedStateChange.ofLogEntry(0, null));
+  }
+
+  /**
+   * Sends changes to the {@code ssyncdctl watch} client until the client disconnects or falls too
+   * far behind, or until the daemon needs the connection slot for a newer client.
+   *
+   * @param lastAppliedIndex the index of the last log entry applied before the stream starts
+   * @throws IOException if the client has disconnected
+   */
+  void sendChangesUntilDisconnected(ControlResponse reply, long lastAppliedIndex)
+      throws IOException, InterruptedException {
+    reply.sendItem(JSON.objectNode().put("index", lastAppliedIndex));
+    reply.flush();
+    long last = lastAppliedIndex;
+    boolean skipReported = false;
+    while (!overrun) {
+      QueuedStateChange next = queue.poll(HEARTBEAT_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+      if (evicted) {
+        reply.sendError(
+            ExitCode.TRY_AGAIN,
+            "the daemon ended this ssyncdctl watch to free a control connection for a newer client;"
+                + " run the command again");
+        return;
+      }
+      if (next == null) {
+        reply.sendItem(JSON.objectNode().put("index", last));
+      } else {
+        last = next.index();
+        depth.addAndGet(-next.queueSlotsUsed());
+        sendChangesThatMatchFilter(next, reply);
+      }
+      if (redactor.wereSecretKeysExcludedFromSearch() && !skipReported) {
+        reply.sendItem(
+            redactor.addFlagIfSearchSkippedSecretKeys(JSON.objectNode().put("index", last)));
+        skipReported = true;
+      }
+      if (queue.isEmpty()) {
+        reply.flush();
+      }
+    }
+    reply.sendError(
+        ExitCode.TRY_AGAIN,
+        "the daemon ended this ssyncdctl watch, because its output fell more than "
+            + MAX_QUEUED_CHANGES
+            + " changes behind; run the command again");
+  }
+
+  private void sendChangesThatMatchFilter(QueuedStateChange queuedChange, ControlResponse reply)
+      throws IOException {
+    List<ObjectNode> changes = toJsonItems(queuedChange);
+    for (ObjectNode change : changes) {
+      reply.sendItem(change.put("index", queuedChange.index()));
+    }
+    if (changes.isEmpty()) {
+      reply.sendItem(JSON.objectNode().put("index", queuedChange.index()));
+    }
+  }
+
+  private List<ObjectNode> toJsonItems(QueuedStateChange queuedChange) {
+    if (queuedChange.isSnapshotRestore()) {
+      return filter.matchesChangeToEntireReplicatedState("restored")
+          ? List.of(newChangeItem("restored"))
+          : List.of();
+    }
+    List<Mutation> mutations = mutationsInLogEntry(queuedChange.entry());
+    if (!mutations.isEmpty()) {
+      return mutations.stream().flatMap(this::mutationToJsonIfFilterMatches).toList();
+    }
+    if (queuedChange.entry() instanceof Entry.Command command
+        && command.operation() instanceof Entry.Operation.Clear clear
+        && !clear.equals(ClearOrPurgeWatermark.NO_OP)) {
+      Scope scope = clear.scope();
+      return clearOperationToJson(clear.kind(), scope == null ? null : scope.name()).toList();
+    }
+    return List.of();
+  }
+
+  private static List<Mutation> mutationsInLogEntry(@Nullable Entry entry) {
+    if (entry instanceof Entry.Batch batch) {
+      return batch.mutations();
+    }
+    return entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
+  }
+
+  private Stream<ObjectNode> mutationToJsonIfFilterMatches(Mutation change) {
+    if (change instanceof Mutation.Put put) {
+      SessionRecord session = put.session();
+      return filter.matchesRecordChange("put", session.key())
+          ? Stream.of(newChangeItem("put").setAll(redactor.recordToJson(session)))
+          : Stream.empty();
+    }
+    if (change instanceof Mutation.Delete delete) {
+      return filter.matchesRecordChange("delete", delete.key())
+              && !existsUnderOtherKey.test(delete.key())
+          ? Stream.of(newChangeItem("delete").setAll(redactor.keyToJson(delete.key())))
+          : Stream.empty();
+    }
+    return clearOperationToJson(change.scope().kind(), change.scope().name());
+  }
+
+  private Stream<ObjectNode> clearOperationToJson(Kind kind, @Nullable String farmOrTableName) {
+    if (!filter.matchesBulkChange("clear", kind, farmOrTableName)) {
+      return Stream.empty();
+    }
+    ObjectNode node = newChangeItem("clear").put("kind", kind.word());
+    return Stream.of(farmOrTableName == null ? node : node.put("scope", farmOrTableName));
+  }
+
+  private static ObjectNode newChangeItem(String operation) {
+    return JSON.objectNode().put("op", operation);
+  }
+}

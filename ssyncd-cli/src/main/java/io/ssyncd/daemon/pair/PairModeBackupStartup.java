@@ -1,0 +1,161 @@
+package io.ssyncd.daemon.pair;
+
+import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.log.LogConfig.MemberAddress;
+import io.ssyncd.log.atomix.Introduce;
+import io.ssyncd.log.atomix.Introduced;
+import io.ssyncd.log.atomix.Introduction;
+import io.ssyncd.node.Identity;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Implements {@code ssyncd -B -a IP}. A backup without data sends join requests until the master
+ * accepts one. A backup with data starts even if the master is unreachable. If the master now leads
+ * a different cluster, startup fails with instructions for rejoining.
+ */
+final class PairModeBackupStartup {
+  private static final Logger log = LoggerFactory.getLogger(PairModeBackupStartup.class);
+
+  private final PairModeMemberConfig node;
+  private final MemberAddress master;
+  private volatile String lastJoinFailure = "no response has arrived yet";
+
+  PairModeBackupStartup(PairModeMemberConfig node, MemberAddress master) {
+    this.node = node;
+    this.master = master;
+  }
+
+  /**
+   * Returns the daemon settings if this backup member's data directory shows that it has joined the
+   * cluster before. Returns empty if the member must first join.
+   */
+  Optional<Settings> loadSettingsIfAlreadyJoined() throws PairModeStartupException {
+    if (node.identity().isEmpty()) {
+      // Save the command-line options in the data directory before joining the cluster. At the next
+      // start, the presence of that file shows that the directory belongs to a member started with
+      // "ssyncd -M" or "ssyncd -B", and not with a configuration file.
+      node.savedOptions().write(node.options().dataDir());
+      return Optional.empty();
+    }
+    Identity identity = node.identity().get();
+    SortedMap<String, MemberAddress> members = new TreeMap<>(node.savedOptions().members());
+    try {
+      Introduced response =
+          sendJoinRequestToMaster(Optional.of(identity.cluster()), identity.member());
+      if (response.code() == Introduced.Code.OTHER_CLUSTER) {
+        throw new PairModeStartupException(
+            ExitCode.CONFIGURATION, rejoinInstructions(identity, response));
+      }
+      if (response.code() == Introduced.Code.MEMBER) {
+        members = response.members();
+      } else {
+        log.warn(
+            "The master at {} did not confirm that this backup is a member of its cluster: {}",
+            master.text(),
+            TerminalEscaper.escape(response.text()));
+      }
+    } catch (IOException e) {
+      log.warn(
+          "The master is unreachable, so this backup starts with its saved member list: {}",
+          TerminalEscaper.escape(String.valueOf(e.getMessage())));
+    }
+    node.savedOptions().withMembers(members).write(node.options().dataDir());
+    return Optional.of(
+        node.settingsForJoiningCluster(identity.cluster(), identity.member(), members));
+  }
+
+  private String rejoinInstructions(Identity identity, Introduced response) {
+    String dir = node.options().dataDir().toString();
+    return "This backup cannot rejoin. Its data in "
+        + dir
+        + " belongs to cluster "
+        + identity.cluster()
+        + ", but the master at "
+        + master.text()
+        + " continued without this backup and now leads cluster "
+        + TerminalEscaper.escape(response.cluster())
+        + ". Sessions that only this backup has cannot be merged. To rejoin with empty data, run mv"
+        + " "
+        + dir
+        + " "
+        + dir
+        + "."
+        + identity.cluster()
+        + " and then ssyncd -d -B -a "
+        + master.host()
+        + " -p "
+        + master.port()
+        + savedOptionsAsCommandLineFlags();
+  }
+
+  /**
+   * Formats the saved options as command-line flags, for the error message that tells the operator
+   * how to rejoin the cluster. The operator must empty the data directory to rejoin. That deletes
+   * the saved options, so the suggested command has to repeat them.
+   */
+  private String savedOptionsAsCommandLineFlags() {
+    SavedPairModeOptions saved = node.savedOptions();
+    boolean isDefaultDataDir = node.options().dataDir().equals(PairModeOptions.DEFAULT_DATA_DIR);
+    return saved.bind().map(address -> " --bind " + address).orElse("")
+        + saved.keyFile().map(file -> " --key-file " + file).orElse("")
+        + (saved.insecure() ? " --insecure" : "")
+        + saved.poundConfig().map(pattern -> " --pound-config " + pattern).orElse("")
+        + saved.poundSockets().map(at -> " --pound-sockets " + at).orElse("")
+        + (isDefaultDataDir ? "" : " --data-dir " + node.options().dataDir());
+  }
+
+  /**
+   * Sends one join request to the master.
+   *
+   * @return empty if the backup has not been accepted; {@link #lastJoinFailure} gives the reason
+   */
+  Optional<Settings> tryJoin() throws PairModeStartupException {
+    try {
+      Introduced response =
+          sendJoinRequestToMaster(Optional.empty(), LocalNameAndAddressLookup.defaultMemberName());
+      if (response.code() == Introduced.Code.MEMBER) {
+        node.savedOptions().withMembers(response.members()).write(node.options().dataDir());
+        return Optional.of(
+            node.settingsForJoiningCluster(
+                response.cluster(), response.name(), response.members()));
+      }
+      recordJoinFailure(response.text());
+    } catch (IOException e) {
+      recordJoinFailure(String.valueOf(e.getMessage()));
+    }
+    return Optional.empty();
+  }
+
+  private Introduced sendJoinRequestToMaster(Optional<String> cluster, String name)
+      throws IOException {
+    return Introduce.ask(
+        new Introduction(cluster, name, node.ownAddress()),
+        new InetSocketAddress(master.host(), master.port()),
+        node.key());
+  }
+
+  /**
+   * Logs why the join request failed, if the reason has changed. The text is escaped, because the
+   * process at the master's address is untrusted.
+   */
+  private void recordJoinFailure(String reason) {
+    String escapedReason = TerminalEscaper.escape(reason);
+    if (!escapedReason.equals(lastJoinFailure)) {
+      lastJoinFailure = escapedReason;
+      log.warn("Waiting for the master at {}: {}", master.text(), escapedReason);
+    }
+  }
+
+  /** Returns a message that explains why the backup is still waiting for the master. */
+  String waitingForMasterMessage() {
+    return "Waiting for the master at " + master.text() + ": " + lastJoinFailure;
+  }
+}

@@ -1,0 +1,169 @@
+package io.ssyncd.daemon.pair;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigUtil;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.settings.ConfigFileParser;
+import io.ssyncd.daemon.settings.HostPort;
+import io.ssyncd.daemon.settings.SettingsException;
+import io.ssyncd.log.LogConfig.MemberAddress;
+import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.io.ErrorText;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Function;
+
+/**
+ * The command-line options of earlier starts in pair mode (two members without a configuration
+ * file), saved in the file {@code pair} in the data directory. They are saved because a failover
+ * script restarts the daemon with only {@code ssyncd -d -M -p 9999}, and does not repeat the other
+ * options.
+ *
+ * @param master the master's last address, as {@code host:port}
+ * @param bind this member's address, if one was given
+ * @param keyFile the file with the key that both members share
+ * @param insecure whether the operator chose to run without a key
+ * @param poundConfig the path pattern of each farm's pound.cfg
+ * @param poundSockets the directory of Pound's sockets
+ * @param members the members that the master reported when this member joined
+ */
+record SavedPairModeOptions(
+    Optional<String> master,
+    Optional<String> bind,
+    Optional<Path> keyFile,
+    boolean insecure,
+    Optional<String> poundConfig,
+    Optional<Path> poundSockets,
+    SortedMap<String, MemberAddress> members) {
+  private static final int MAX_BYTES = 64 * 1024;
+
+  static final SavedPairModeOptions NONE =
+      new SavedPairModeOptions(
+          Optional.empty(),
+          Optional.empty(),
+          Optional.empty(),
+          /* insecure= */ false,
+          Optional.empty(),
+          Optional.empty(),
+          new TreeMap<>());
+
+  SavedPairModeOptions {
+    members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
+  }
+
+  /** Returns a copy with the given members. */
+  SavedPairModeOptions withMembers(SortedMap<String, MemberAddress> newMembers) {
+    return new SavedPairModeOptions(
+        master, bind, keyFile, insecure, poundConfig, poundSockets, newMembers);
+  }
+
+  private static Path optionsFilePath(Path directory) {
+    return directory.resolve("pair");
+  }
+
+  /**
+   * Returns whether the data directory contains saved command-line options. If so, the directory
+   * belongs to a member in pair mode (two members without a configuration file).
+   */
+  static boolean existsIn(Path directory) {
+    return Files.exists(optionsFilePath(directory));
+  }
+
+  /** Reads the saved options, or returns {@link #NONE} if the file does not exist. */
+  static SavedPairModeOptions read(Path directory) throws PairModeStartupException {
+    Path file = optionsFilePath(directory);
+    try {
+      if (Files.size(file) > MAX_BYTES) {
+        throw new PairModeStartupException(
+            ExitCode.CONFIGURATION,
+            "The file "
+                + file
+                + " is too large to be the saved options of pair mode. Delete it, and start ssyncd"
+                + " with all options again.");
+      }
+      return fromConfig(ConfigFileParser.resolveSubstitutions(ConfigFileParser.parse(file), file));
+    } catch (NoSuchFileException e) {
+      return NONE;
+    } catch (IOException | SettingsException | ConfigException | IllegalArgumentException e) {
+      throw new PairModeStartupException(
+          ExitCode.CONFIGURATION,
+          "Cannot read the saved options of pair mode in "
+              + file
+              + ": "
+              + ErrorText.describe(e)
+              + ". Delete the file, and start ssyncd with all options again.",
+          e);
+    }
+  }
+
+  private static SavedPairModeOptions fromConfig(Config saved) {
+    SortedMap<String, MemberAddress> members = new TreeMap<>();
+    if (saved.hasPath("members")) {
+      for (String name : saved.getObject("members").keySet()) {
+        String text = saved.getString("members." + ConfigUtil.quoteString(name));
+        HostPort at =
+            HostPort.parse(text, 1)
+                .orElseThrow(() -> new IllegalArgumentException("invalid member address " + text));
+        members.put(name, new MemberAddress(at.host(), at.port()));
+      }
+    }
+    Function<String, Optional<String>> value =
+        key -> saved.hasPath(key) ? Optional.of(saved.getString(key)) : Optional.empty();
+    return new SavedPairModeOptions(
+        value.apply("master"),
+        value.apply("bind"),
+        value.apply("key-file").map(Path::of),
+        saved.hasPath("insecure") && saved.getBoolean("insecure"),
+        value.apply("pound-config"),
+        value.apply("pound-sockets").map(Path::of),
+        members);
+  }
+
+  /** Atomically replaces the saved options in the data directory. */
+  void write(Path directory) throws PairModeStartupException {
+    StringBuilder text =
+        new StringBuilder("# Saved options of pair mode. ssyncd overwrites this file.\n");
+    appendSetting(text, "master", master);
+    appendSetting(text, "bind", bind);
+    appendSetting(text, "key-file", keyFile.map(Path::toString));
+    appendSetting(text, "insecure", insecure ? Optional.of("true") : Optional.empty());
+    appendSetting(text, "pound-config", poundConfig);
+    appendSetting(text, "pound-sockets", poundSockets.map(Path::toString));
+    for (Map.Entry<String, MemberAddress> member : members.entrySet()) {
+      appendSetting(
+          text,
+          "members." + ConfigUtil.quoteString(member.getKey()),
+          Optional.of(member.getValue().text()));
+    }
+    Path file = optionsFilePath(directory);
+    Path next = file.resolveSibling("pair.next");
+    try {
+      OwnFiles.makeDirectory(directory);
+      AtomicFile.replace(
+          file,
+          next,
+          text.toString().getBytes(StandardCharsets.UTF_8),
+          AtomicFile.FsyncMode.CONTENT);
+    } catch (IOException e) {
+      throw new PairModeStartupException(
+          ExitCode.CONFIGURATION,
+          "Cannot save the options of pair mode to " + file + ": " + ErrorText.describe(e),
+          e);
+    }
+  }
+
+  private static void appendSetting(StringBuilder text, String key, Optional<String> value) {
+    value.ifPresent(
+        words -> text.append(key).append(" = ").append(ConfigUtil.quoteString(words)).append('\n'));
+  }
+}

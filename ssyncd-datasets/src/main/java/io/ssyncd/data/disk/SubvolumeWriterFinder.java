@@ -1,0 +1,135 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DatasetException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds the processes, mounts and devices that could still write to a btrfs subvolume after it was
+ * moved.
+ *
+ * <p>A file belongs to the subvolume if both have the same device number. Each subvolume has its
+ * own device number. Unlike a path, that number is the same in every mount namespace.
+ */
+final class SubvolumeWriterFinder {
+  private static final Logger log = LoggerFactory.getLogger(SubvolumeWriterFinder.class);
+
+  private static final int CAP_SYS_PTRACE = 19;
+
+  private final Object device;
+  private final long subvolumeId;
+  private final List<InKernelWriterFinder.KernelFileWriter> loopDevices;
+
+  /**
+   * The contents of the mount tables already searched, so that a table shared by all processes of a
+   * namespace is searched only once.
+   */
+  private final Set<String> searchedMountTables = new HashSet<>();
+
+  private SubvolumeWriterFinder(Path subvolume, long subvolumeId) throws IOException {
+    this.device = Files.getAttribute(subvolume, "unix:dev");
+    this.subvolumeId = subvolumeId;
+    this.loopDevices = InKernelWriterFinder.listLoopDevices();
+  }
+
+  /**
+   * Returns whether this process has CAP_SYS_PTRACE. Without it, other users' processes would
+   * appear to have no open files.
+   */
+  static boolean canInspectOtherProcesses() throws IOException {
+    return Files.readAllLines(Path.of("/proc/self/status"), StandardCharsets.ISO_8859_1).stream()
+        .filter(line -> line.startsWith("CapEff:"))
+        .map(line -> new BigInteger(line.substring("CapEff:".length()).strip(), 16))
+        .anyMatch(effective -> effective.testBit(CAP_SYS_PTRACE));
+  }
+
+  /**
+   * Throws with {@link DatasetException.FailureReason#BUSY} if a process, mount or device uses the
+   * subvolume.
+   */
+  static void requireSubvolumeNotInUse(Path subvolume, long subvolumeId) throws IOException {
+    Optional<String> user = describeAnyUseOfSubvolume(subvolume, subvolumeId);
+    if (user.isPresent()) {
+      throw new DatasetException(
+          DatasetException.FailureReason.BUSY, subvolume + " is in use by " + user.get());
+    }
+  }
+
+  /** Returns a description of one process, mount or device that uses the subvolume, if any. */
+  static Optional<String> describeAnyUseOfSubvolume(Path subvolume, long subvolumeId)
+      throws IOException {
+    List<String> mounts = ProcMountInfoReader.mountPointsWithin(subvolume);
+    if (!mounts.isEmpty()) {
+      return Optional.of("the mount at " + mounts.get(0));
+    }
+    SubvolumeWriterFinder users = new SubvolumeWriterFinder(subvolume, subvolumeId);
+    return ProcessHandle.allProcesses()
+        .flatMap(each -> users.describeSubvolumeUseByProcess(each).stream())
+        .findFirst();
+  }
+
+  private Optional<String> describeSubvolumeUseByProcess(ProcessHandle handle) {
+    Path process = Path.of("/proc/" + handle.pid());
+    List<Path> files = new ArrayList<>(List.of(process.resolve("cwd")));
+    String mounts = "";
+    try (Stream<Path> open = Files.list(process.resolve("fd"))) {
+      open.forEach(files::add);
+      for (String line : Files.readAllLines(process.resolve("maps"), StandardCharsets.ISO_8859_1)) {
+        if (line.contains(" rw-s ")) {
+          files.add(process.resolve("map_files").resolve(line.substring(0, line.indexOf(' '))));
+        }
+      }
+      mounts = new String(Files.readAllBytes(process.resolve("mountinfo")), StandardCharsets.UTF_8);
+    } catch (IOException | UncheckedIOException e) {
+      log.trace(
+          "Cannot inspect {}: the process has exited, or a security module hides it.", process, e);
+    }
+    String root = process + "/root";
+    boolean mounted =
+        mounts
+            .lines()
+            .filter(line -> line.contains(",subvolid=" + subvolumeId + ","))
+            .anyMatch(line -> isInSubvolume(root + ProcMountInfoReader.parseMountPoint(line)));
+    if (mounted || files.stream().map(Path::toString).anyMatch(this::isInSubvolume)) {
+      String command = handle.info().command().map(name -> " (" + name + ")").orElse("");
+      return Optional.of("process " + handle.pid() + command);
+    }
+    if (!searchedMountTables.add(mounts)) {
+      return Optional.empty();
+    }
+    // Check whether a loop device or an overlay mount writes into the subvolume. Look up the path
+    // that it writes to in both the inspected process's mount namespace and the daemon's. The
+    // daemon's namespace is needed, because a container's overlay mount refers to a path on the
+    // host.
+    return Stream.concat(
+            loopDevices.stream(), InKernelWriterFinder.parseOverlayMounts(mounts).stream())
+        .filter(user -> isInSubvolume(root + user.path()) || isInSubvolume(user.path()))
+        .map(InKernelWriterFinder.KernelFileWriter::name)
+        .findFirst();
+  }
+
+  private boolean isInSubvolume(String file) {
+    try {
+      return device.equals(Files.getAttribute(Path.of(file), "unix:dev"));
+    } catch (IOException | InvalidPathException e) {
+      log.trace(
+          "Cannot inspect the open file {}: it was closed, or is in another mount namespace.",
+          file,
+          e);
+      return false;
+    }
+  }
+}

@@ -1,0 +1,246 @@
+package io.ssyncd.files;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.IntConsumer;
+
+/**
+ * The directory of one file set on this host. Methods block unless noted, and one thread calls
+ * them. Each operation can be repeated, so that one interrupted by a crash can be completed.
+ * Version numbers are Raft log indexes.
+ */
+public interface LocalFileSetDirectory extends AutoCloseable {
+  /** Returns the file set's configuration. */
+  FileSet fileSetConfig();
+
+  /**
+   * Returns whether a scan is due, either because files changed and then stayed unchanged for the
+   * set's {@code settle} time, or because of the periodic schedule. Never blocks, and is cheap to
+   * call.
+   */
+  boolean isScanDue();
+
+  /**
+   * Returns the milliseconds until the next directory scan may be due. A file change, which the
+   * {@link #setFileChangeListener} listener signals, can make a scan due sooner. Never blocks.
+   */
+  long millisUntilScanDue();
+
+  /**
+   * Sets a listener that another thread calls soon after a file changes. It is called at most a few
+   * times per second.
+   */
+  void setFileChangeListener(Runnable listener);
+
+  /**
+   * Returns whether the kernel reports file changes. If not, the inotify watch limit was reached,
+   * and scans run more often.
+   */
+  boolean receivesFileChangeEvents();
+
+  /**
+   * Returns how often file change events were lost because the kernel's or the JVM's event queue
+   * overflowed.
+   */
+  long fileEventQueueOverflowCount();
+
+  /**
+   * Returns whether the files in the last scan may be published, because they have not changed for
+   * the configured {@code settle} time. Changes to the paths in {@link
+   * #pathsWithheldFromPublishing} do not count. A due scan does not imply that this method returns
+   * true, because scans also run periodically.
+   */
+  boolean isUnchangedForSettleTime();
+
+  /**
+   * Returns the paths whose local changes the last scan excluded from replication, such as files
+   * that are still being written. Never blocks; any thread may call this method.
+   */
+  default List<UnpublishablePath> pathsWithheldFromPublishing() {
+    return List.of();
+  }
+
+  /**
+   * Returns the locally changed paths that were left out of the most recently prepared version,
+   * such as files that were still being written. See {@link #storeAndCheckFilesToPublish(Manifest,
+   * boolean)}.
+   */
+  default List<UnpublishablePath> pathsOmittedFromLastPublish() {
+    return List.of();
+  }
+
+  /** Reads the live directory for an ad hoc query, without affecting when the next scan is due. */
+  Manifest readManifestOfLiveDirectory() throws IOException, FileSetRefusedException;
+
+  /** Scans the live directory and returns its manifest. */
+  Manifest scan(ScanDepth depth) throws IOException, FileSetRefusedException;
+
+  /**
+   * Prepares the live directory for publishing: stores its contents as blobs and runs the check
+   * command.
+   *
+   * @param previousVersion the previous version; the directory is refused if more than half of its
+   *     files are missing
+   * @param allowMassDeletion whether to skip that safety check
+   */
+  Manifest storeAndCheckFilesToPublish(Manifest previousVersion, boolean allowMassDeletion)
+      throws IOException, FileSetRefusedException;
+
+  /**
+   * Prepares the live directory for publishing, like {@link #storeAndCheckFilesToPublish(Manifest,
+   * boolean)} with {@code allowMassDeletion} set to false. Reuses the last scan if no file change
+   * has been reported since that scan.
+   */
+  default Manifest storeAndCheckFilesFromLastScan(Manifest previousVersion)
+      throws IOException, FileSetRefusedException {
+    return storeAndCheckFilesToPublish(previousVersion, /* allowMassDeletion= */ false);
+  }
+
+  /**
+   * Prepares another directory for publishing, as if it were the live directory.
+   *
+   * @param sourceDirectory an absolute path
+   */
+  Manifest storeAndCheckFilesToPublish(
+      Path sourceDirectory, Manifest previousVersion, boolean allowMassDeletion)
+      throws IOException, FileSetRefusedException;
+
+  /**
+   * Returns the file list of the installed version. Also restores that version's file contents to
+   * the blob store, by copying those that are still present in the file set's directory.
+   */
+  Manifest copyInstalledVersionToBlobStore() throws IOException, FileSetRefusedException;
+
+  /**
+   * Writes a version to a staging directory, and validates it with the file set's check command.
+   * The command sees the staged files as if they were in the file set's real directory.
+   *
+   * @param progress repeatedly receives the number of entries written so far
+   */
+  void stageAndCheckVersion(long version, Manifest next, IntConsumer progress)
+      throws IOException, FileSetRefusedException;
+
+  /**
+   * Writes a version to a staging directory and validates it with the file set's check command,
+   * without reporting progress.
+   */
+  default void stageAndCheckVersion(long version, Manifest next)
+      throws IOException, FileSetRefusedException {
+    stageAndCheckVersion(version, next, progress -> {});
+  }
+
+  /**
+   * Installs a staged version in the directory that the service uses. Local edits that would be
+   * overwritten are first saved as conflict copies, see {@link #listOverwrittenLocalEdits}.
+   *
+   * <p>Local edits that do not conflict with the version are kept if {@code cause} allows it. They
+   * are never kept on the first installation, or if the directory has lost most of its files.
+   *
+   * @param cause the reason for the installation
+   * @param backUpReplacedVersion whether to also save the replaced version's files as conflict
+   *     copies. This is needed if this member published that version and its rollout never
+   *     completed
+   * @return whether a conflict copy was saved
+   */
+  boolean installVersion(
+      long version, Manifest next, OverwrittenLocalEdit.Cause cause, boolean backUpReplacedVersion)
+      throws IOException;
+
+  /**
+   * Backs up the files that a rolled-back version had changed, so that those edits are not lost.
+   * The backups are created from the blob store and listed in {@link #listOverwrittenLocalEdits}. A
+   * change is skipped if the directory still contains it, or if it already has a backup.
+   *
+   * @param manifestBeforeChanges the version on which {@code rolledBack} was based
+   */
+  void saveRolledBackChangesAsConflictCopies(
+      long version, Manifest rolledBack, Manifest manifestBeforeChanges) throws IOException;
+
+  /**
+   * Installs a staged version in the directory that the service uses, and keeps the local edits
+   * that do not conflict with it.
+   *
+   * @return whether an overwritten local edit was backed up
+   */
+  default boolean installVersionMergingLocalEdits(long version, Manifest next) throws IOException {
+    return installVersion(
+        version, next, OverwrittenLocalEdit.Cause.CONFLICT, /* backUpReplacedVersion= */ false);
+  }
+
+  /**
+   * Tries to complete an interrupted installation of a version. If the attempt fails, {@link
+   * #installedVersion} keeps returning 0 (no version), whereas this method returns the version that
+   * was installed before the interruption.
+   *
+   * @return the number of the last version that was completely installed, or 0 for none
+   */
+  long resumeInstallAndGetLastCompleteVersion() throws IOException;
+
+  /** Adds the current content of each locally edited file to the {@link LocalEditHistory}. */
+  void recordLocalEditsInHistory() throws IOException, FileSetRefusedException;
+
+  /**
+   * Returns the local edits that installing a version has overwritten or reverted, oldest first.
+   * Omits edits that have since been published, or that an operator has dismissed.
+   */
+  List<OverwrittenLocalEdit> listOverwrittenLocalEdits() throws IOException;
+
+  /**
+   * Deletes each conflict copy (backup of an overwritten local edit) whose content {@code version}
+   * has at the same path. That version must have been rolled out successfully.
+   *
+   * <p>A copy is kept if the user made the edit while a version newer than {@code version} was
+   * installed. Such an edit may be a deliberate return to the older content.
+   *
+   * @return false if a copy is still open for writing; the caller must then retry
+   */
+  boolean deleteConflictCopiesContainedInVersion(long version, Manifest rolledOutManifest)
+      throws IOException;
+
+  /**
+   * Clears the list that {@link #listOverwrittenLocalEdits} returns. The conflict copies stay on
+   * disk, and may be pruned from now on.
+   */
+  void dismissConflictCopies() throws IOException;
+
+  /**
+   * Marks the given version as installed, because this member published it from its own directory.
+   * Edits made since the publication are kept.
+   */
+  void markPublishedVersionAsInstalled(long version, Manifest publishedManifest) throws IOException;
+
+  /** Discards a staged version. */
+  void discardStagedVersion(long version) throws IOException;
+
+  /**
+   * Runs the configured reload command, so that the service picks up the files in the file set's
+   * directory.
+   *
+   * @throws LocalEditsBlockReloadException if the directory contains local edits and the check
+   *     command rejects it
+   */
+  void runReloadCommand() throws IOException, FileSetRefusedException;
+
+  /**
+   * Returns the number of the installed version. It is 0 if there is none, or if an installation
+   * was interrupted.
+   */
+  long installedVersion();
+
+  /**
+   * Returns the directories that hold backups of overwritten local edits, newest first. There is
+   * one directory for each version that overwrote edits.
+   *
+   * <p>The number of directories is limited to the number of retained versions. A directory is not
+   * deleted while {@link #listOverwrittenLocalEdits} lists one of its backups.
+   */
+  List<Path> conflictDirectories();
+
+  /**
+   * Stops watching the directory. An unfinished installation is completed the next time the tree is
+   * opened.
+   */
+  @Override
+  void close();
+}

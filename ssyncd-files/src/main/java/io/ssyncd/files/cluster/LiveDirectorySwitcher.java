@@ -1,0 +1,251 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalFileSetDirectory;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Switches the live directory to a prepared version, and decides whether the previous version's
+ * files must be saved as conflict copies. Runs on the file set's thread.
+ */
+final class LiveDirectorySwitcher {
+  private static final Logger log = LoggerFactory.getLogger(LiveDirectorySwitcher.class);
+
+  private final String name;
+  private final LocalFileSetDirectory tree;
+  private final FileSetStateFile stateFile;
+  private final SharedFileSetDependencies context;
+  private final FileSetContentStore contents;
+  private final LocallyProposedVersions proposals;
+  private final LocallyPublishedVersionTracker ownVersions;
+
+  /**
+   * Held while a version is being installed. {@link #awaitVersionSwitchThenInterrupt} waits for
+   * this lock, so that it never aborts an installation halfway.
+   */
+  private final Lock switchLock = new ReentrantLock();
+
+  /**
+   * The number of the installed version if this member imported it, otherwise 0. A version is
+   * imported if it was published from another directory ({@code files write --from}) or by
+   * restoring an older version.
+   */
+  private long importedVersion;
+
+  LiveDirectorySwitcher(
+      LocalFileSetDirectory tree,
+      FileSetStateFile stateFile,
+      SharedFileSetDependencies context,
+      LocallyProposedVersions proposals,
+      LocallyPublishedVersionTracker ownVersions) {
+    this.name = tree.fileSetConfig().name();
+    this.tree = tree;
+    this.stateFile = stateFile;
+    this.context = context;
+    this.contents = context.contents();
+    this.proposals = proposals;
+    this.ownVersions = ownVersions;
+  }
+
+  /**
+   * Replaces the live directory's files with those of a version that is already staged and checked.
+   * A concurrent call of {@link #awaitVersionSwitchThenInterrupt} blocks until the switch has
+   * finished.
+   */
+  void switchTo(FileSetVersion next, Cause cause) throws IOException {
+    switchLock.lock();
+    try {
+      if (Thread.currentThread().isInterrupted()) {
+        throw new InterruptedIOException("the daemon is stopping");
+      }
+      switchVersionUnderLock(next, cause);
+    } finally {
+      switchLock.unlock();
+    }
+  }
+
+  /**
+   * Waits until no version is being installed, and then interrupts the given thread. Any thread may
+   * call this method.
+   */
+  void awaitVersionSwitchThenInterrupt(Thread thread) {
+    switchLock.lock();
+    try {
+      thread.interrupt();
+    } finally {
+      switchLock.unlock();
+    }
+  }
+
+  private void switchVersionUnderLock(FileSetVersion next, Cause cause) throws IOException {
+    if (tree.installedVersion() == 0) {
+      // No version is installed, so the service may have started with an empty directory. Resetting
+      // the last reloaded version to 0 forces a service reload.
+      stateFile.saveVersionLastReloadedByService(0);
+    }
+    long base = tree.resumeInstallAndGetLastCompleteVersion();
+    FileSetVersionHistory versions = context.table().historyOf(name);
+    FileSetVersion own = ownVersions.findVersionPublishedLocallyOnTopOf(versions, base);
+    // Decide whether to save all existing files as conflict copies, instead of only the edited
+    // ones. Edits are found by comparing the directory with the version that this member last
+    // published. That is unreliable in two cases: the cluster may have pruned that version from its
+    // history, or the directory has no installed version (its disk may have been replaced).
+    boolean inDoubt =
+        base == 0 ? own != null : ownVersions.mayHistoryHavePrunedProposalBasedOn(versions, base);
+    if (base == 0) {
+      own = null;
+    }
+    if (own != null && own.number() < next.number()) {
+      // This member published a version from its live directory, but has not yet marked that
+      // version as installed. Mark it now, because any later local edits were made on top of it.
+      Manifest proposed = context.blobFetcher().fetchManifest(name, own.manifest(), "").manifest();
+      stateFile.saveManifestHashOfVersionToInstall(base, own.number(), own.manifest());
+      tree.markPublishedVersionAsInstalled(own.number(), proposed);
+      base = own.number();
+    }
+    boolean madeFromLiveDirectory =
+        proposals.wasProposedHereFromLiveDirectory(versions, next)
+            || (own != null && own.number() == next.number());
+    Manifest manifest = contents.loadManifest(next.manifest()).manifest();
+    boolean preserveBase =
+        hasLocalEditsPublishedButNotRolledOut(versions, base)
+            || wouldRollbackOverwriteResavedFile(versions.find(base), manifest);
+    boolean duplicate =
+        next.state() != State.PROVEN
+            && !madeFromLiveDirectory
+            && doesLocalEditMatchChangeInNextVersion(
+                base, manifest, AlreadyPublishedLocalEdits::isIncomingChangeAlreadyMadeLocally);
+    if (duplicate && !preserveBase) {
+      // A user has also made one of the new version's changes locally. If the version is rolled
+      // back, that edit must be saved as a conflict copy. Store the version's number as a reminder,
+      // and do so before changing any file, so that it survives a crash during the installation.
+      stateFile.saveVersionWithLocalEditsAwaitingRollout(next.number());
+    }
+    stateFile.saveManifestHashOfVersionToInstall(base, next.number(), next.manifest());
+    boolean savedConflictCopies = false;
+    if (cause.mergesNonConflictingLocalEdits() && madeFromLiveDirectory) {
+      tree.markPublishedVersionAsInstalled(next.number(), manifest);
+    } else {
+      Cause actual =
+          preserveBase && cause.mergesNonConflictingLocalEdits() ? Cause.ROLLED_BACK : cause;
+      savedConflictCopies =
+          tree.installVersion(next.number(), manifest, actual, preserveBase || inDoubt);
+      Hash prunedManifestHash =
+          preserveBase && versions.find(base) == null ? stateFile.manifestHashOf(base) : null;
+      if (prunedManifestHash != null && contents.blobs().has(prunedManifestHash)) {
+        tree.saveRolledBackChangesAsConflictCopies(
+            base, contents.loadManifest(prunedManifestHash).manifest(), manifest);
+      }
+    }
+    if (next.number() != base) {
+      importedVersion =
+          proposals.wasProposedHereFromImportedFiles(versions, next) ? next.number() : 0;
+    }
+    stateFile.saveVersionWithLocalEditsAwaitingRollout(
+        duplicate || containsLocalEditsNotRolledOut(next) ? next.number() : 0);
+    proposals.clear();
+    contents.pinManifest(name, "held", next.manifest());
+    contents.unpinManifest(name, "read");
+    log.info(
+        "File set {}: version {}, published by {}, is live.", name, next.number(), next.author());
+    if (savedConflictCopies) {
+      log.warn(
+          "File set {}: version {} overwrote local edits. They are saved as conflict copies in"
+              + " .ssyncd/aside.",
+          name,
+          next.number());
+      context.counters().add("aside", 1);
+    }
+  }
+
+  /**
+   * Returns whether the directory contains local edits that are part of a published version whose
+   * rollout has not succeeded. The edited files must then be saved as conflict copies before
+   * another version is installed.
+   */
+  private boolean hasLocalEditsPublishedButNotRolledOut(
+      FileSetVersionHistory versions, long installedVersion) {
+    FileSetVersion installed = versions.find(installedVersion);
+    if (installed == null
+        ? installedVersion != 0
+            && stateFile.versionWithLocalEditsAwaitingRollout() == installedVersion
+        : containsLocalEditsNotRolledOut(installed)) {
+      return true;
+    }
+    // An interrupted installation may have left files of a version newer than installedVersion in
+    // the directory. If that newer version contained this member's edits and was rolled back, its
+    // files must also be saved as conflict copies.
+    return tree.installedVersion() != installedVersion
+        && versions.all().stream()
+            .anyMatch(
+                each ->
+                    each.number() > installedVersion
+                        && each.state() == State.BACK
+                        && containsLocalEditsNotRolledOut(each));
+  }
+
+  private boolean containsLocalEditsNotRolledOut(FileSetVersion version) {
+    return version.state() != State.PROVEN
+        && (stateFile.versionWithLocalEditsAwaitingRollout() == version.number()
+            || (version.author().equals(context.self()) && version.number() != importedVersion));
+  }
+
+  private boolean wouldRollbackOverwriteResavedFile(
+      @Nullable FileSetVersion installed, Manifest incomingManifest) throws IOException {
+    return installed != null
+        && installed.state() == State.BACK
+        && doesLocalEditMatchChangeInNextVersion(
+            installed.number(),
+            incomingManifest,
+            AlreadyPublishedLocalEdits::wouldReplaceLocallyTouchedFile);
+  }
+
+  /**
+   * Returns whether a user has locally made one of the changes between {@code baseVersion} and
+   * {@code next}. Also returns true if the comparison fails, because a false positive only causes
+   * an unnecessary conflict copy.
+   *
+   * @param detector compares the live directory with the two versions
+   */
+  private boolean doesLocalEditMatchChangeInNextVersion(
+      long baseVersion,
+      Manifest next,
+      AlreadyPublishedLocalEdits.AlreadyPublishedEditDetector detector)
+      throws IOException {
+    Hash baseManifestHash = baseVersion == 0 ? null : manifestHashOf(baseVersion);
+    if (baseManifestHash == null) {
+      return baseVersion != 0;
+    }
+    try {
+      return detector.isSameEditMadeLocally(
+          context.blobFetcher().fetchManifest(name, baseManifestHash, "").manifest(),
+          tree.readManifestOfLiveDirectory(),
+          next);
+    } catch (InterruptedIOException e) {
+      throw e;
+    } catch (IOException | FileSetRefusedException e) {
+      log.debug("File set {}: cannot compare the directory with version {}.", name, baseVersion, e);
+      return true;
+    }
+  }
+
+  /**
+   * Returns the manifest hash of a version that is or was installed on this member, or null if it
+   * is unknown.
+   */
+  @Nullable Hash manifestHashOf(long version) {
+    FileSetVersion known = context.table().historyOf(name).find(version);
+    return known == null ? stateFile.manifestHashOf(version) : known.manifest();
+  }
+}

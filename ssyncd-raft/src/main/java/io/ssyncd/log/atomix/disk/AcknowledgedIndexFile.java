@@ -1,0 +1,121 @@
+package io.ssyncd.log.atomix.disk;
+
+import io.ssyncd.log.LogRefusedException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+
+/**
+ * Stores the highest log index that this member has acknowledged. A shorter log at startup proves
+ * that the disk lost acknowledged entries. Atomix would not notice, and two such members out of
+ * three could lose committed entries.
+ *
+ * <p>The index is raised after each log sync and before the response is sent. It is lowered before
+ * the log is truncated. With {@link io.ssyncd.log.Durability#OS}, it is written periodically
+ * without a sync, and is only advisory.
+ *
+ * <p>Thread-safe.
+ */
+public final class AcknowledgedIndexFile implements AutoCloseable {
+  /** The name of the file in the log directory that stores the acknowledged index. */
+  public static final String FILE = "acknowledged";
+
+  private static final int BYTES = 2 * Long.BYTES + 1;
+
+  private final SlotFile file;
+  private long term;
+  private long index;
+  private boolean durable;
+
+  private AcknowledgedIndexFile(SlotFile file) throws LogRefusedException {
+    this.file = file;
+    ByteBuffer record = ByteBuffer.wrap(file.currentValue());
+    if (record.remaining() != BYTES) {
+      throw new LogRefusedException(file.file() + " has a format that this release cannot read.");
+    }
+    this.term = record.getLong();
+    this.index = record.getLong();
+    this.durable = record.get() != 0;
+  }
+
+  /**
+   * Opens the file with the acknowledged index, and creates it if it is missing.
+   *
+   * @throws LogRefusedException if the file is corrupt
+   */
+  public static AcknowledgedIndexFile open(Path directory) throws LogRefusedException {
+    return new AcknowledgedIndexFile(
+        SlotFile.open(directory.resolve(FILE), encodeNothingAcknowledged()));
+  }
+
+  /**
+   * Returns the term of the last acknowledged log entry, or 0 if no entry was acknowledged. A log
+   * truncation lowers {@link #index} but not this term, so the term may then belong to a removed
+   * entry.
+   */
+  public synchronized long acknowledgedTerm() {
+    return term;
+  }
+
+  /** Returns the last acknowledged log index, or 0 if no entry was acknowledged. */
+  public synchronized long acknowledgedIndex() {
+    return index;
+  }
+
+  /** Returns whether the log was synced to disk up to the acknowledged index. */
+  public synchronized boolean isLogSyncedToAcknowledgedIndex() {
+    return durable;
+  }
+
+  /**
+   * Records a higher acknowledged index.
+   *
+   * @param isLogSynced whether the log is synced up to that index, in which case this file is
+   *     synced too
+   */
+  public synchronized void raiseAcknowledgedIndex(long toTerm, long toIndex, boolean isLogSynced)
+      throws IOException {
+    if (toIndex > index || (isLogSynced && !durable && toIndex == index)) {
+      write(
+          toTerm,
+          toIndex,
+          isLogSynced,
+          isLogSynced ? SlotFile.SlotSyncPolicy.SYNCED : SlotFile.SlotSyncPolicy.BUFFERED);
+    }
+  }
+
+  /**
+   * Lowers the acknowledged index and syncs it to disk. Must be called before the log is truncated.
+   */
+  public synchronized void lowerAcknowledgedIndex(long toIndex) throws IOException {
+    if (toIndex < index) {
+      write(term, toIndex, durable, SlotFile.SlotSyncPolicy.SYNCED);
+    }
+  }
+
+  private void write(
+      long newTerm, long newIndex, boolean isLogSynced, SlotFile.SlotSyncPolicy syncPolicy)
+      throws IOException {
+    file.write(encode(newTerm, newIndex, isLogSynced), syncPolicy);
+    term = newTerm;
+    index = newIndex;
+    durable = isLogSynced;
+  }
+
+  private static byte[] encodeNothingAcknowledged() {
+    return encode(0, 0, /* durable= */ false);
+  }
+
+  private static byte[] encode(long term, long index, boolean durable) {
+    return ByteBuffer.allocate(BYTES)
+        .putLong(term)
+        .putLong(index)
+        .put((byte) (durable ? 1 : 0))
+        .array();
+  }
+
+  @Override
+  public synchronized void close() throws IOException {
+    file.close();
+  }
+}

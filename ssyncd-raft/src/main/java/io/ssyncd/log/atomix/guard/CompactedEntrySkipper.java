@@ -1,0 +1,49 @@
+package io.ssyncd.log.atomix.guard;
+
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.protocol.AppendRequest;
+import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
+import java.util.List;
+
+/**
+ * Removes the entries from an append request that lie before the first index of this follower's
+ * log. Thread-safe.
+ *
+ * <p>If this follower reports an empty log, the leader sends entries from the start of the leader's
+ * log, which may begin earlier than the follower's. Atomix would store those entries under wrong
+ * indexes, or compare them with the wrong entries and reject every append.
+ *
+ * <p>Skipping the entries is safe, because {@link FollowerLogGapDetector} ensures that they are
+ * already applied or covered by a snapshot.
+ */
+final class CompactedEntrySkipper {
+  private final RaftContext server;
+
+  CompactedEntrySkipper(RaftContext server) {
+    this.server = server;
+  }
+
+  /** Returns how many of the request's entries precede the first index of this member's log. */
+  int countEntriesBeforeLogStart(AppendRequest request) {
+    // Entries can precede this follower's log only if the leader sends from the very start of the
+    // leader's log. The leader marks such a request with a prevLogTerm of 0.
+    if (request.prevLogTerm() != 0 || request.entries().isEmpty()) {
+      return 0;
+    }
+    long countBeforeLog = server.getLogReader().getFirstIndex() - 1 - request.prevLogIndex();
+    return (int) Math.max(0, Math.min(countBeforeLog, request.entries().size()));
+  }
+
+  /** Returns a copy of the append request without the given number of leading entries. */
+  static AppendRequest dropLeadingEntries(AppendRequest request, int entryCount) {
+    List<RaftLogEntry> rest = request.entries().subList(entryCount, request.entries().size());
+    return AppendRequest.builder()
+        .withTerm(request.term())
+        .withLeader(request.leader())
+        .withPrevLogIndex(request.prevLogIndex() + entryCount)
+        .withPrevLogTerm(0)
+        .withEntries(rest)
+        .withCommitIndex(request.commitIndex())
+        .build();
+  }
+}

@@ -1,0 +1,64 @@
+package io.ssyncd.log.atomix.guard;
+
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.protocol.AppendRequest;
+import io.atomix.protocols.raft.protocol.AppendResponse;
+import io.atomix.protocols.raft.storage.snapshot.Snapshot;
+import java.util.List;
+
+/**
+ * Prevents a follower from applying entries while it lacks earlier ones (Raft paper, section 5.3).
+ * A leader with a compacted log sends its remaining entries on the assumption that the follower has
+ * the preceding snapshot. If the follower lacks that state, Atomix accepts the entries anyway, and
+ * the follower silently diverges.
+ *
+ * <p>With this guard, the follower treats such an append as a heartbeat and reports an empty log.
+ * The leader then resends its snapshot. Thread-safe.
+ */
+final class FollowerLogGapDetector {
+  private final RaftContext server;
+
+  FollowerLogGapDetector(RaftContext server) {
+    this.server = server;
+  }
+
+  /** Returns whether this member lacks entries that precede the entries in the append request. */
+  boolean lacksEntriesPreceding(AppendRequest request) {
+    // A gap is possible only if prevLogTerm is 0 and prevLogIndex is not. The leader sends such a
+    // request if compaction has deleted its entry at prevLogIndex. Without that entry's term, the
+    // follower cannot run Raft's log matching check.
+    if (request.prevLogTerm() != 0 || request.prevLogIndex() == 0) {
+      return false;
+    }
+    Snapshot snapshot = server.getSnapshotStore().getCurrentSnapshot();
+    long lastHeldIndex = Math.max(server.getLastApplied(), snapshot == null ? 0 : snapshot.index());
+    return lastHeldIndex < request.prevLogIndex();
+  }
+
+  /** Converts an append request into a plain heartbeat that cannot change the log. */
+  static AppendRequest toEmptyHeartbeat(AppendRequest request) {
+    return AppendRequest.builder()
+        .withTerm(request.term())
+        .withLeader(request.leader())
+        .withPrevLogIndex(0)
+        .withPrevLogTerm(0)
+        .withEntries(List.of())
+        .withCommitIndex(0)
+        .build();
+  }
+
+  /**
+   * Converts a successful append response into a rejection that reports an empty log. A failed
+   * response is returned unchanged.
+   */
+  static AppendResponse replaceSuccessWithEmptyLogRejection(AppendResponse response) {
+    return response.succeeded()
+        ? AppendResponse.builder()
+            .withStatus(response.status())
+            .withTerm(response.term())
+            .withSucceeded(false)
+            .withLastLogIndex(0)
+            .build()
+        : response;
+  }
+}

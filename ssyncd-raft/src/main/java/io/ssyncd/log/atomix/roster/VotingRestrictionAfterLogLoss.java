@@ -1,0 +1,83 @@
+package io.ssyncd.log.atomix.roster;
+
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.atomix.base.ChecksummedFile;
+import io.ssyncd.log.atomix.codec.LastEntry;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Preserves the election restriction (Raft paper, section 5.4.1) for a voter that lost its data
+ * directory, and so no longer knows which entries it acknowledged.
+ *
+ * <p>The voter stores a catch-up target in a file: the last entry of the most up-to-date log among
+ * the other voters. Until its own log contains the target, the voter does not stand for election,
+ * and votes only for candidates whose logs reach the target.
+ *
+ * <p>Runs on the Raft thread.
+ */
+public final class VotingRestrictionAfterLogLoss {
+  public static final String FILE = "owed";
+  public static final int MAX_BYTES = 2 * Long.BYTES;
+  private static final Logger log = LoggerFactory.getLogger(VotingRestrictionAfterLogLoss.class);
+
+  private final ChecksummedFile file;
+  private @Nullable LastEntry catchUpTarget;
+
+  /**
+   * Loads the stored catch-up target, if any. This is the log entry that a member must reach after
+   * losing its log, before it may stand for election.
+   *
+   * @throws IllegalArgumentException if the stored file is malformed
+   */
+  public VotingRestrictionAfterLogLoss(LogConfig config) {
+    file = new ChecksummedFile(config.directory(), FILE, MAX_BYTES);
+    byte[] stored = file.read();
+    catchUpTarget = stored == null ? null : LastEntry.decode(stored);
+  }
+
+  /**
+   * Stores on disk the log entry that this member must catch up to after losing its log. Until
+   * then, the member does not stand for election, and votes only for candidates whose logs reach
+   * that entry.
+   */
+  public void persistCatchUpTarget(LastEntry target) {
+    file.write(target.encode());
+    catchUpTarget = target;
+  }
+
+  /**
+   * Returns false while this member is still catching up after losing its log, and true otherwise.
+   * Once the log has caught up, also deletes the file that stores the position to reach.
+   */
+  public boolean mayStandForElection(LastEntry ownLastEntry) {
+    LastEntry target = catchUpTarget;
+    if (target == null) {
+      return true;
+    }
+    if (!ownLastEntry.isAtLeastAsUpToDateAs(target)) {
+      return false;
+    }
+    log.info(
+        "This member started with an empty Raft log and has now caught up to entry {}. It can now"
+            + " vote normally and stand for election again.",
+        ownLastEntry.index());
+    file.delete();
+    catchUpTarget = null;
+    return true;
+  }
+
+  /**
+   * Returns whether this member may vote for the candidate. Only a member that has lost its log is
+   * restricted. It may vote only if its own log or the candidate's log has reached the catch-up
+   * target. That target is the last entry of the most up-to-date log that the other voters
+   * reported.
+   */
+  public boolean mayVoteFor(LastEntry ownLastEntry, LastEntry candidateLastEntry) {
+    LastEntry target = catchUpTarget;
+    return target == null
+        || mayStandForElection(ownLastEntry)
+        || candidateLastEntry.isAtLeastAsUpToDateAs(target);
+  }
+}

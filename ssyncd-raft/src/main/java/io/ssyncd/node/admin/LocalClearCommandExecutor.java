@@ -1,0 +1,190 @@
+package io.ssyncd.node.admin;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.FailureCause;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.table.TableListener;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Deletes records from this host's kernel tables when an operator's {@code clear} or {@code purge}
+ * command is applied from the Raft log. Otherwise this host could replicate the deleted records
+ * again as the leader. The deletion runs after any queued writes.
+ *
+ * <p>Commands that are replayed from the log at startup are ignored, because they would delete
+ * newer records. A member that was down during a command therefore keeps those records in its
+ * kernel. A read barrier at startup determines where the replay ends.
+ *
+ * <p>Thread-safe.
+ */
+public final class LocalClearCommandExecutor implements TableListener {
+  private static final Duration RETRY = Duration.ofMillis(250);
+  private static final Duration BARRIER_TIMEOUT = Duration.ofSeconds(10);
+  private static final Logger log = LoggerFactory.getLogger(LocalClearCommandExecutor.class);
+
+  private final ReplicatedLog raft;
+  private final LocalFeedRegistry feeds;
+  private final NodeLoop loop;
+  private volatile long startupBarrierIndex = Long.MAX_VALUE;
+  private volatile CompletableFuture<SortedMap<Scope, Integer>> latestResult =
+      CompletableFuture.completedFuture(new TreeMap<>());
+
+  /**
+   * The last failure for each farm or record kind, so that success for one does not hide another's
+   * failure.
+   */
+  private final Map<Feed, Warning> failures = new ConcurrentHashMap<>();
+
+  public LocalClearCommandExecutor(ReplicatedLog raft, LocalFeedRegistry feeds, NodeLoop loop) {
+    this.raft = raft;
+    this.feeds = feeds;
+    this.loop = loop;
+  }
+
+  /**
+   * Determines, through a Raft read barrier, which log entries were committed before this daemon
+   * started. Clear commands in those entries are only being replayed, and must not delete kernel
+   * records again. Retries until the barrier succeeds. Call after the log is open.
+   */
+  public void determineCommitIndexAtStartup() {
+    CompletableFuture<Long> barrier;
+    try {
+      barrier = raft.barrier();
+    } catch (RuntimeException e) {
+      barrier = CompletableFuture.failedFuture(e);
+    }
+    var unused =
+        barrier
+            .copy()
+            .orTimeout(BARRIER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+            .whenComplete(
+                (index, error) -> {
+                  if (error == null) {
+                    startupBarrierIndex = index;
+                  } else {
+                    loop.execute(() -> loop.schedule(RETRY, this::determineCommitIndexAtStartup));
+                  }
+                });
+  }
+
+  /**
+   * Returns whether this member can tell new {@code clear} commands from those replayed from the
+   * log. It can once the first read barrier after startup has succeeded. Until then, no command
+   * deletes records from the local kernel.
+   */
+  public boolean canDistinguishNewFromReplayedClears() {
+    return startupBarrierIndex != Long.MAX_VALUE;
+  }
+
+  /** Returns the number of records that the latest clear command removed from each local table. */
+  public CompletableFuture<SortedMap<Scope, Integer>> removedRecordCountsOfLatestClear() {
+    return latestResult.copy();
+  }
+
+  /** Returns a warning if records could not be removed from this host, or null. */
+  public @Nullable Warning clearFailureWarning() {
+    return failures.entrySet().stream()
+        .filter(
+            failed ->
+                feeds.feedsIncludingThoseThatFailedToOpen().stream()
+                    .anyMatch(its -> its.feed().equals(failed.getKey())))
+        .map(Map.Entry::getValue)
+        .findFirst()
+        .orElse(null);
+  }
+
+  @Override
+  public void applied(long index, @Nullable Entry entry, Outcome outcome) {
+    if (index <= startupBarrierIndex || outcome != Outcome.APPLIED) {
+      return;
+    }
+    if (entry instanceof Entry.Command command
+        && command.operation() instanceof Entry.Operation.Clear clear) {
+      latestResult = deleteClearedRecordsFromThisHost(clear);
+    } else if (entry instanceof Entry.Purge purge && !purge.deletes().isEmpty()) {
+      deletePurgedRecordsFromThisHost(purge);
+    }
+  }
+
+  private void deletePurgedRecordsFromThisHost(Entry.Purge purge) {
+    Map<Kind, List<SessionKey>> keys =
+        purge.deletes().stream()
+            .map(delete -> ((Mutation.Delete) delete).key())
+            .collect(Collectors.groupingBy(key -> key.scope().kind()));
+    for (LocalFeed local : feeds.listOpenFeedsOfKinds(keys.keySet())) {
+      List<SessionKey> its = keys.getOrDefault(local.feed().kind(), List.of());
+      var unused =
+          local
+              .writer()
+              .submit(endpoint -> endpoint.forget(its))
+              .whenComplete((gone, error) -> updateClearFailureWarning(local, error));
+    }
+  }
+
+  private CompletableFuture<SortedMap<Scope, Integer>> deleteClearedRecordsFromThisHost(
+      Entry.Operation.Clear clear) {
+    Scope scope = clear.scope();
+    Set<Scope> scopes = scope == null ? Set.of() : Set.of(scope);
+    List<CompletableFuture<SortedMap<Scope, Integer>>> parts = new ArrayList<>();
+    for (LocalFeed local : feeds.listOpenFeedsOfKinds(Set.of(clear.kind()))) {
+      if (scope == null || local.feed().covers(scope)) {
+        parts.add(
+            local
+                .writer()
+                .submit(endpoint -> endpoint.clear(scopes))
+                .whenComplete((lost, error) -> updateClearFailureWarning(local, error)));
+      }
+    }
+    return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
+        .thenApply(
+            all -> {
+              SortedMap<Scope, Integer> lost = new TreeMap<>();
+              parts.forEach(part -> lost.putAll(part.join()));
+              return lost;
+            });
+  }
+
+  private void updateClearFailureWarning(LocalFeed localFeed, @Nullable Throwable error) {
+    if (error == null) {
+      failures.remove(localFeed.feed());
+      return;
+    }
+    Throwable cause = FailureCause.unwrap(error);
+    String text =
+        localFeed.feed()
+            + ": Cleared or purged records could not be removed from this host ("
+            + FailureCause.messageOf(cause)
+            + "). Repeat the command.";
+    failures.put(localFeed.feed(), WarningCatalogue.CLEAR_FAILED.createWarning(text));
+    if (cause instanceof IOException) {
+      log.warn(text);
+    } else {
+      log.error(text, cause);
+    }
+  }
+}

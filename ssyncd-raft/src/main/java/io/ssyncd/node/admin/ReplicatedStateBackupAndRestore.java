@@ -1,0 +1,260 @@
+package io.ssyncd.node.admin;
+
+import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.Committed;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.Entry.RestoreStep;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.RestoreRefusedException;
+import io.ssyncd.node.RestoreReport;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.FailureCause;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.ingest.RecordCountLimiter;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.RestoreUnderWay;
+import io.ssyncd.table.SavedTable;
+import io.ssyncd.table.SavedTableReader;
+import io.ssyncd.table.SavedTableWriter;
+import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.TableCopy;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Saves the replicated state to a stream, and restores a saved state through the Raft log; see
+ * docs/internals/design/commands.md. Both operations block. Thread-safe; one restore runs at a
+ * time.
+ */
+public final class ReplicatedStateBackupAndRestore {
+  private static final Logger log = LoggerFactory.getLogger(ReplicatedStateBackupAndRestore.class);
+
+  /** The restore fails if one of its log entries is not committed within this time. */
+  private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(30);
+
+  private final NodeConfig config;
+  private final RecordCountLimiter limits;
+  private final SessionTable table;
+  private final Proposer proposer;
+  private final AtomicBoolean busy = new AtomicBoolean();
+
+  public ReplicatedStateBackupAndRestore(
+      NodeConfig config, RecordCountLimiter limits, SessionTable table, Proposer proposer) {
+    this.config = config;
+    this.limits = limits;
+    this.table = table;
+    this.proposer = proposer;
+  }
+
+  /**
+   * Writes an up-to-date snapshot of the replicated state to a stream.
+   *
+   * @param isSecretKey selects keys that must not be disclosed
+   * @return the snapshot's header, or empty if such a key exists; nothing is written in that case
+   */
+  public Optional<SavedTable> save(OutputStream to, Predicate<SessionKey> isSecretKey)
+      throws IOException, LogUnavailableException, InterruptedException {
+    proposer.awaitReadBarrier();
+    TableCopy copy = table.copy();
+    if (copy.records().values().stream()
+        .flatMap(List::stream)
+        .anyMatch(record -> isSecretKey.test(record.key()))) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        SavedTableWriter.write(
+            config.log().cluster(), config.name(), System.currentTimeMillis(), copy, to));
+  }
+
+  /**
+   * Replaces the replicated state with a saved snapshot.
+   *
+   * @param allowOtherCluster whether to accept a snapshot from a cluster with a different name
+   */
+  public RestoreReport restore(InputStream from, boolean allowOtherCluster)
+      throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
+    if (!busy.compareAndSet(false, true)) {
+      throw new LogUnavailableException("Another snapshot restore is in progress on this member.");
+    }
+    try {
+      SavedTableReader reader = new SavedTableReader(from);
+      checkRestorable(reader.header(), allowOtherCluster);
+      return new RestoreOperation(reader).run();
+    } finally {
+      busy.set(false);
+    }
+  }
+
+  private void checkRestorable(SavedTable saved, boolean allowOtherCluster)
+      throws RestoreRefusedException {
+    if (!saved.cluster().equals(config.log().cluster()) && !allowOtherCluster) {
+      throw new RestoreRefusedException(
+          "the snapshot was saved from cluster "
+              + saved.cluster()
+              + ", but this cluster is "
+              + config.log().cluster()
+              + " (use --force to restore it anyway)");
+    }
+    for (Kind kind : Kind.values()) {
+      int maxRecords = limits.maxRecords(kind);
+      if (saved.count(kind) > maxRecords) {
+        throw new RestoreRefusedException(
+            "the snapshot holds "
+                + saved.count(kind)
+                + " "
+                + kind.word()
+                + " records, but the limit on this member is "
+                + maxRecords);
+      }
+    }
+  }
+
+  /**
+   * Abandons an interrupted snapshot restore, so that the members discard the snapshot records that
+   * they have received but not yet put into effect.
+   *
+   * @return whether an unfinished restore existed
+   */
+  public boolean abandonUnfinishedRestoreIfAny()
+      throws LogUnavailableException, InterruptedException {
+    RestoreUnderWay unfinished = table.restoring().orElse(null);
+    if (unfinished == null) {
+      return false;
+    }
+    Committed done = commitRestoreStep(unfinished.request(), new RestoreStep.Abandon());
+    return done.outcome() == Outcome.APPLIED;
+  }
+
+  /** Returns a warning if a restore is running or was interrupted, or null. */
+  public @Nullable Warning unfinishedRestoreWarning() {
+    RestoreUnderWay unfinished = table.restoring().orElse(null);
+    return unfinished == null
+        ? null
+        : WarningCatalogue.RESTORE_UNFINISHED.createWarning(
+            "The restore of the snapshot from "
+                + Instant.ofEpochMilli(unfinished.savedAtMs())
+                + " is in progress or was interrupted after "
+                + unfinished.records()
+                + " records. The replicated state is unchanged so far.");
+  }
+
+  /** Commits one restore step. Steps are idempotent, so a duplicate commit is harmless. */
+  private Committed commitRestoreStep(UUID restoreId, RestoreStep step)
+      throws LogUnavailableException, InterruptedException {
+    return proposer.commit(EntryCodec.encode(new Entry.Restore(restoreId, step)), COMMIT_TIMEOUT);
+  }
+
+  /** The state of one running snapshot restore. */
+  private final class RestoreOperation {
+    private final SavedTableReader reader;
+    private final UUID request = UUID.randomUUID();
+    private final BatchBuilder part = new BatchBuilder();
+    private int partCount;
+
+    RestoreOperation(SavedTableReader reader) {
+      this.reader = reader;
+    }
+
+    RestoreReport run() throws IOException, LogUnavailableException, InterruptedException {
+      boolean done = false;
+      SavedTable saved = reader.header();
+      log.info(
+          "Restoring {} records from a snapshot that was saved at log index {}.",
+          saved.records(),
+          saved.index());
+      try {
+        requireRestoreStepApplied(
+            commitRestoreStep(request, new RestoreStep.Begin(saved.savedAtMs())));
+        commitAllRecordBatches();
+        long digest = Long.parseUnsignedLong(saved.digest(), 16);
+        Committed end =
+            commitRestoreStep(request, new RestoreStep.End(partCount, saved.records(), digest));
+        requireRestoreStepApplied(end);
+        done = true;
+        long holds = Arrays.stream(Kind.values()).mapToLong(table::count).sum();
+        log.info(
+            "Restored {} records from the snapshot, at log entry {}.",
+            saved.records(),
+            end.index());
+        return new RestoreReport(saved, end.index(), Math.max(0, holds - saved.records()));
+      } finally {
+        if (!done) {
+          discardStagedRecordsAfterFailure();
+        }
+      }
+    }
+
+    private void commitAllRecordBatches()
+        throws IOException, LogUnavailableException, InterruptedException {
+      for (List<SessionRecord> some = reader.next(); !some.isEmpty(); some = reader.next()) {
+        for (SessionRecord record : some) {
+          Mutation put = new Mutation.Put(record);
+          if (!part.add(put)) {
+            commitRecordBatch();
+            boolean unused = part.add(put);
+          }
+        }
+      }
+      if (!part.isEmpty()) {
+        commitRecordBatch();
+      }
+    }
+
+    private void commitRecordBatch() throws LogUnavailableException, InterruptedException {
+      partCount++;
+      requireRestoreStepApplied(
+          proposer.commit(part.encodePart(request, partCount), COMMIT_TIMEOUT));
+      part.clear();
+    }
+
+    private void requireRestoreStepApplied(Committed committed) throws LogUnavailableException {
+      switch (committed.outcome()) {
+        case APPLIED, DUPLICATE -> {}
+        case STALE_EPOCH ->
+            throw new LogUnavailableException("Another snapshot restore has superseded this one.");
+        default ->
+            throw new IllegalStateException(
+                "a step of the snapshot restore had the unexpected outcome " + committed.outcome());
+      }
+    }
+
+    /**
+     * Proposes a log entry that makes all members discard the records received during this failed
+     * restore. If the proposal fails too, the warning {@code restore-unfinished} remains.
+     */
+    private void discardStagedRecordsAfterFailure() {
+      byte[] abandon = EntryCodec.encode(new Entry.Restore(request, new RestoreStep.Abandon()));
+      var unused =
+          proposer
+              .propose(abandon, COMMIT_TIMEOUT)
+              .whenComplete(
+                  (done, error) -> {
+                    if (error != null) {
+                      log.info(
+                          "A failed snapshot restore could not be cleaned up. Run ssyncdctl"
+                              + " snapshot abandon. Cause: {}",
+                          FailureCause.messageOf(error));
+                    }
+                  });
+    }
+  }
+}

@@ -1,0 +1,269 @@
+package io.ssyncd.node.admin;
+
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.WriteReport;
+import io.ssyncd.node.WriteReport.Result;
+import io.ssyncd.node.WriteRequest;
+import io.ssyncd.node.base.CancellableTask;
+import io.ssyncd.node.base.FailureCause;
+import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.base.ReplicaFreshness;
+import io.ssyncd.node.base.TaskQueue;
+import io.ssyncd.node.feed.FeedWriter;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.TableView;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Executes {@code ssyncdctl write}, which writes the replicated records to this host's Pound and
+ * kernel. Runs one request at a time on a dedicated thread.
+ *
+ * <p>A request first waits for a read barrier. It then writes the selected destinations in order,
+ * each after any write that a promotion has already queued.
+ *
+ * <p>On the leader, the write is aborted when the term ends. On a follower, the write continues
+ * through a leader change, because it only copies committed records to this host. The report then
+ * mentions the leader change.
+ */
+public final class WriteCommandExecutor {
+  private static final Logger log = LoggerFactory.getLogger(WriteCommandExecutor.class);
+
+  private final NodeConfig config;
+  private final Proposer proposer;
+  private final ReplicatedLog raft;
+  private final TableView table;
+  private final LocalFeedRegistry feeds;
+  private final ReplicaFreshness freshness;
+  private final Supplier<@Nullable LeaderTerm> leaderTerms;
+  private final Runnable onLastKnownWritten;
+  private final TaskQueue tasks = new TaskQueue("the daemon", "ssyncd-operator");
+
+  /**
+   * @param leaderTerms supplies this member's leader term, or null while this member is not the
+   *     leader
+   * @param onLastKnownWritten called after {@code ssyncdctl write --last-known} has written the
+   *     local replica to at least one proxy or kernel table. Called only if the command selected
+   *     all records that a new leader would restore.
+   */
+  public WriteCommandExecutor(
+      NodeConfig config,
+      Proposer proposer,
+      ReplicatedLog raft,
+      TableView table,
+      LocalFeedRegistry feeds,
+      ReplicaFreshness freshness,
+      Supplier<@Nullable LeaderTerm> leaderTerms,
+      Runnable onLastKnownWritten) {
+    this.config = config;
+    this.proposer = proposer;
+    this.raft = raft;
+    this.table = table;
+    this.feeds = feeds;
+    this.freshness = freshness;
+    this.leaderTerms = leaderTerms;
+    this.onLastKnownWritten = onLastKnownWritten;
+  }
+
+  public CompletableFuture<WriteReport> write(WriteRequest request) {
+    WriteCommandReportBuilder reportBuilder =
+        new WriteCommandReportBuilder(request, config.name(), raft, table, freshness);
+    return tasks
+        .submit(CancellableTask.of(() -> executeWriteRequest(reportBuilder)))
+        .result()
+        .exceptionallyCompose(
+            error -> {
+              if (error instanceof InterruptedException
+                  || error instanceof RejectedExecutionException) {
+                boolean late = error instanceof InterruptedException;
+                reportBuilder.addError(
+                    late ? "the daemon is shutting down" : FailureCause.messageOf(error));
+                return CompletableFuture.completedFuture(reportBuilder.build(Result.UNAVAILABLE));
+              }
+              log.error("A write that an operator requested failed with an internal error.", error);
+              return CompletableFuture.failedFuture(error);
+            });
+  }
+
+  /** Interrupts the running write and cancels the queued ones. */
+  public void close() {
+    tasks.close(() -> {});
+  }
+
+  private WriteReport executeWriteRequest(WriteCommandReportBuilder reportBuilder)
+      throws InterruptedException {
+    List<LocalFeed> targets = selectFarmsAndTablesToWrite(reportBuilder);
+    if (targets.isEmpty()) {
+      return reportBuilder.build(Result.REFUSED);
+    }
+    boolean known =
+        reportBuilder.request().lastKnown()
+            ? reportBuilder.checkReplicaNotEmptyAndReportIfStale()
+            : awaitReadBarrier(reportBuilder);
+    if (!known) {
+      return reportBuilder.build(Result.UNAVAILABLE);
+    }
+    Scope scope = reportBuilder.request().scope();
+    if (scope != null && !scope.kind().isProxy() && !replicatedStateHasRecordsFor(scope, targets)) {
+      reportBuilder.addError("the replicated state has no records of " + scope);
+      return reportBuilder.build(Result.REFUSED);
+    }
+    reportBuilder.captureReplicaLogPositionAndAge();
+    WriteOrder.Fence fence = leadershipFenceFor(reportBuilder.request());
+    boolean wrote = false;
+    for (LocalFeed target : targets) {
+      if (mustRefuseWriteBecauseFarmIsBeingIngested(target, reportBuilder.request())) {
+        reportBuilder.addWriteRefusedWhileIngestingError(target.feed());
+      } else {
+        wrote |= tryWriteToProxyOrKernel(target, fence, reportBuilder);
+      }
+    }
+    if (wrote
+        && reportBuilder.request().lastKnown()
+        && requestCoversAllRecordsNeededForFailover(reportBuilder.request(), targets)) {
+      onLastKnownWritten.run();
+    }
+    return reportBuilder.buildReportOfFinishedWrite(wrote);
+  }
+
+  /**
+   * Returns whether the replicated state has records for the given farm, table or map. Also returns
+   * true if it has records of another kind that one of the destinations converts and restores.
+   *
+   * @param targets the destinations that the operator's request writes to
+   */
+  private boolean replicatedStateHasRecordsFor(Scope scope, List<LocalFeed> targets) {
+    return table.counts().keySet().stream()
+        .anyMatch(
+            held ->
+                held.equals(scope)
+                    || held.kind() != scope.kind()
+                        && targets.stream()
+                            .anyMatch(target -> target.sink().isDestinationForRecordsOf(held)));
+  }
+
+  /**
+   * Returns whether the operator's request selects all records that a new leader would restore.
+   * Only such a request can make this host ready to serve clients.
+   */
+  private boolean requestCoversAllRecordsNeededForFailover(
+      WriteRequest request, List<LocalFeed> targets) {
+    Scope scope = request.scope();
+    boolean wholeFeeds = scope == null || scope.kind().isProxy();
+    return !request.dryRun()
+        && wholeFeeds
+        && targets.containsAll(feeds.listOpenFeedsOfKinds(config.promotion().write()));
+  }
+
+  private WriteOrder.Fence leadershipFenceFor(WriteRequest request) {
+    LeaderTerm leaderTerm = leaderTerms.get();
+    return leaderTerm == null || request.lastKnown() ? WriteOrder.Fence.NONE : leaderTerm;
+  }
+
+  private static boolean mustRefuseWriteBecauseFarmIsBeingIngested(
+      LocalFeed local, WriteRequest request) {
+    return local.feed().kind().isProxy()
+        && local.source().isIngesting()
+        && !request.force()
+        && !request.dryRun();
+  }
+
+  /**
+   * Returns the farms and record kinds to write, in the order in which a new leader would restore
+   * them. Adds an error to the report if there are none.
+   */
+  private List<LocalFeed> selectFarmsAndTablesToWrite(WriteCommandReportBuilder reportBuilder) {
+    WriteRequest request = reportBuilder.request();
+    Scope scope = request.scope();
+    if (config.witness()) {
+      reportBuilder.addError(
+          config.name() + " is a witness and has no Pound or kernel tables to write to");
+      return List.of();
+    }
+    if (scope != null && !request.kinds().contains(scope.kind())) {
+      reportBuilder.addError(
+          scope.kind(), scope + " is not one of the record kinds that the command selected");
+      return List.of();
+    }
+    List<Kind> order = config.promotion().write();
+    List<LocalFeed> targets =
+        feeds.feedsIncludingThoseThatFailedToOpen().stream()
+            .filter(local -> request.kinds().contains(local.feed().kind()))
+            .filter(local -> scope == null || local.feed().covers(scope))
+            .sorted(
+                Comparator.comparingInt(
+                    local -> positionInPromotionOrder(order, local.feed().kind())))
+            .toList();
+    if (targets.isEmpty()) {
+      reportBuilder.addError(
+          scope != null
+              ? "replication of " + scope + " is not started on this member"
+              : "replication is not started on this member for any of the requested record kinds");
+    }
+    return targets;
+  }
+
+  /**
+   * Returns the position of a record kind in the order in which a new leader restores records.
+   * Kinds that {@code promotionOrder} does not list sort last.
+   */
+  private static int positionInPromotionOrder(List<Kind> promotionOrder, Kind kind) {
+    return promotionOrder.contains(kind)
+        ? promotionOrder.indexOf(kind)
+        : promotionOrder.size() + kind.ordinal();
+  }
+
+  private boolean awaitReadBarrier(WriteCommandReportBuilder reportBuilder)
+      throws InterruptedException {
+    try {
+      proposer.awaitReadBarrier();
+      return true;
+    } catch (LogUnavailableException e) {
+      reportBuilder.addError(
+          e.getMessage()
+              + " Use --last-known to write the local replica's records to Pound or the kernel"
+              + " anyway.");
+      return false;
+    }
+  }
+
+  /**
+   * Writes the replicated records to one Pound proxy or group of kernel tables, and returns whether
+   * the write completed. A dry run only reports what would change.
+   */
+  private boolean tryWriteToProxyOrKernel(
+      LocalFeed local, WriteOrder.Fence abortCondition, WriteCommandReportBuilder reportBuilder)
+      throws InterruptedException {
+    WriteOrder order = WriteOrder.ofOperatorRequest(table, reportBuilder.request(), abortCondition);
+    CancellableTask<List<ScopeReport>> write =
+        local.writer().queueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.OPERATOR);
+    try {
+      reportBuilder.addScopeReports(write.result().get());
+      return true;
+    } catch (ExecutionException e) {
+      String text = FailureCause.messageOf(FailureCause.unwrap(e));
+      String feed = local.feed().toString();
+      reportBuilder.addError(
+          local.feed().kind(), text.startsWith(feed) ? text : feed + ": " + text);
+      return false;
+    } catch (InterruptedException e) {
+      write.cancel();
+      throw e;
+    }
+  }
+}

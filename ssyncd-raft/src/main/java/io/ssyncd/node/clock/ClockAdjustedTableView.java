@@ -1,0 +1,145 @@
+package io.ssyncd.node.clock;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A view of the replicated state that converts the timestamps of kernel records to this host's
+ * clock. Digests still describe the unconverted records. Thread-safe.
+ */
+public final class ClockAdjustedTableView implements TableView {
+  private final TableView table;
+  private final LongSupplier aheadMs;
+  private final HostClock clock;
+
+  /**
+   * @param aheadMs supplies how far the clock that timestamped the records is ahead of this host's
+   *     clock
+   */
+  public ClockAdjustedTableView(TableView table, LongSupplier aheadMs) {
+    this(table, aheadMs, HostClock.system());
+  }
+
+  ClockAdjustedTableView(TableView table, LongSupplier aheadMs, HostClock clock) {
+    this.clock = clock;
+    this.table = table;
+    this.aheadMs = aheadMs;
+  }
+
+  @Override
+  public @Nullable SessionRecord get(SessionKey key) {
+    SessionRecord held = table.get(key);
+    return held == null ? null : held.later(-aheadMs.getAsLong());
+  }
+
+  @Override
+  public OptionalLong droppedAtMs(SessionKey key) {
+    OptionalLong at = table.droppedAtMs(key);
+    return at.isEmpty() ? at : OptionalLong.of(at.getAsLong() - aheadMs.getAsLong());
+  }
+
+  @Override
+  public OptionalLong clearedOrPurgedAtMs(Scope scope) {
+    OptionalLong at = table.clearedOrPurgedAtMs(scope);
+    return at.isEmpty() || scope.kind().isProxy()
+        ? at
+        : OptionalLong.of(at.getAsLong() + timestampOffsetFromClusterTimeMs(scope.kind()));
+  }
+
+  /**
+   * Returns how far this host's timestamps for a record kind are ahead of cluster time, which is
+   * the median of all members' clocks.
+   */
+  private long timestampOffsetFromClusterTimeMs(Kind kind) {
+    long aheadOfMedianMs =
+        clock.aheadOfClusterTimeMillis()
+            + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
+    long aheadOfLeaderMs = -aheadMs.getAsLong();
+    // There are two estimates of this host's clock offset: one from cluster time and one from the
+    // leader's clock. The first is reported as zero whenever it is small. Use the second in that
+    // case, because it is more precise, but only if it is small too.
+    return aheadOfMedianMs == 0 && Math.abs(aheadOfLeaderMs) < HostClock.LEAST_JUMP.toMillis()
+        ? aheadOfLeaderMs
+        : aheadOfMedianMs;
+  }
+
+  @Override
+  public Map<SessionRecord, Integer> groups(Scope scope) {
+    return aheadMs.getAsLong() == 0 ? table.groups(scope) : TableView.super.groups(scope);
+  }
+
+  /**
+   * Returns the leader's view of the replicated state. Record timestamps are left unchanged,
+   * because they already come from the leader's clock. Only the stored times of operators' {@code
+   * clear} and {@code purge} commands are converted to this host's clock.
+   */
+  public static TableView createForLeader(TableView table) {
+    return new ClockAdjustedTableView(table, () -> 0);
+  }
+
+  @Override
+  public List<SessionRecord> records(Scope scope) {
+    List<SessionRecord> held = table.records(scope);
+    long ahead = aheadMs.getAsLong();
+    return scope.kind().isProxy() || ahead == 0
+        ? held
+        : held.stream().map(each -> each.later(-ahead)).toList();
+  }
+
+  @Override
+  public SortedMap<Scope, Integer> counts() {
+    return table.counts();
+  }
+
+  @Override
+  public int count(Kind kind) {
+    return table.count(kind);
+  }
+
+  @Override
+  public SortedSet<Feed> startedFeeds() {
+    return table.startedFeeds();
+  }
+
+  @Override
+  public SortedSet<Feed> stoppedFeeds() {
+    return table.stoppedFeeds();
+  }
+
+  @Override
+  public long epoch() {
+    return table.epoch();
+  }
+
+  @Override
+  public @Nullable String ingester() {
+    return table.ingester();
+  }
+
+  @Override
+  public long appliedIndex() {
+    return table.appliedIndex();
+  }
+
+  @Override
+  public String digest() {
+    return table.digest();
+  }
+
+  @Override
+  public String digest(Scope scope) {
+    return table.digest(scope);
+  }
+}

@@ -1,0 +1,317 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningSubjectNames;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tracks the state of a sink (a Pound proxy or kernel tables) from the results of the writes to it.
+ * Thread-safe.
+ */
+public final class SinkWriteHealthTracker {
+  /**
+   * After a write has failed to restore some records, ssyncd checks at this interval whether those
+   * records are still in the replicated state.
+   */
+  private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(10);
+
+  private static final Logger log = LoggerFactory.getLogger(SinkWriteHealthTracker.class);
+
+  private final Feed feed;
+  private SinkState state = SinkState.IDLE;
+
+  /** The time of the last state change. */
+  private Instant since = Instant.now();
+
+  /** The time at which the last write completed; null if none has. */
+  private @Nullable Instant lastWrite;
+
+  private List<ScopeReport> reports = List.of();
+
+  /** The error of the last failed or aborted write; null if a write has completed since. */
+  private @Nullable String lastError;
+
+  /** The refusal reasons that were last logged; empty after a write without refusals. */
+  private Set<String> loggedReasons = Set.of();
+
+  private long writes;
+  private long failures;
+
+  /**
+   * The token of the running promotion write, or null if there is none. A promotion write is the
+   * write with which a new leader restores its records. While it runs, other writes cannot change
+   * the reported sink state.
+   */
+  private @Nullable Object promotionWrite;
+
+  private long reviewedNanos = System.nanoTime() - RECHECK_INTERVAL.toNanos();
+
+  SinkWriteHealthTracker(Feed feed) {
+    this.feed = feed;
+  }
+
+  private void transitionTo(SinkState next) {
+    if (next == SinkState.VERIFIED) {
+      loggedReasons = Set.of();
+    }
+    if (next != state) {
+      state = next;
+      since = Instant.now();
+    }
+  }
+
+  private void transitionUnlessPromotionWriteIsRunning(
+      SinkState next, @Nullable Object writeToken) {
+    if (promotionWrite == null || promotionWrite == writeToken) {
+      promotionWrite = null;
+      transitionTo(next);
+    }
+  }
+
+  synchronized void onPromotionWriteStarted(Object writeToken) {
+    promotionWrite = writeToken;
+    transitionTo(SinkState.WRITING);
+  }
+
+  /**
+   * Called when the write with which a new leader restores its records is cancelled. Resets the
+   * sink's state from WRITING to IDLE. Other writes could not change the state while that write
+   * ran, and now can again.
+   */
+  synchronized void onPromotionCancelled() {
+    promotionWrite = null;
+    resetToIdleIfCurrentStateIs(SinkState.WRITING);
+  }
+
+  /**
+   * Records a completed write to Pound or the kernel.
+   *
+   * @param fullWrite whether the write covered all tables; if not, the results of earlier writes
+   *     are kept for the tables that this write skipped
+   */
+  synchronized void onWriteCompleted(
+      Object writeToken, List<ScopeReport> newReports, boolean fullWrite) {
+    if (!fullWrite && state != SinkState.PARTIAL && state != SinkState.VERIFIED) {
+      return;
+    }
+    reports = fullWrite ? newReports : mergeWithEarlierReports(newReports);
+    lastWrite = Instant.now();
+    lastError = null;
+    writes++;
+    boolean complete = reports.stream().allMatch(ScopeReport::complete);
+    transitionUnlessPromotionWriteIsRunning(
+        complete ? SinkState.VERIFIED : SinkState.PARTIAL, writeToken);
+    logUnrestoredRecordsIfReasonsChanged();
+  }
+
+  /**
+   * Logs a warning about records that could not be restored, but only when the set of reasons
+   * changes, because a standby repeats its writes continuously.
+   */
+  private void logUnrestoredRecordsIfReasonsChanged() {
+    Set<String> reasons = new TreeSet<>();
+    for (ScopeReport report : reports) {
+      report
+          .reasons()
+          .forEach(
+              (reason, count) -> {
+                if (count > 0 && reason != Reason.EXPIRED) {
+                  reasons.add(reason.word());
+                }
+              });
+      if (report.mismatched() > 0) {
+        reasons.add("mismatched");
+      }
+    }
+    if (!reasons.isEmpty() && !reasons.equals(loggedReasons)) {
+      long count = countUnrestoredRecords();
+      log.warn(
+          "{}: {} {} could not be restored on this host ({}), so clients may reach other backends."
+              + " Run ssyncdctl write all --dry-run for details.",
+          WarningSubjectNames.subjectForFeed(feed),
+          count,
+          count == 1 ? "record" : "records",
+          String.join(", ", reasons));
+    }
+    loggedReasons = reasons;
+  }
+
+  /** Returns how many records the last write refused or read back with another value. */
+  synchronized long countUnrestoredRecords() {
+    return reports.stream().mapToLong(report -> report.refused() + report.mismatched()).sum();
+  }
+
+  /** Returns whether the error differs from that of the last failed write. */
+  synchronized boolean isNewError(String error) {
+    return !error.equals(lastError);
+  }
+
+  private List<ScopeReport> mergeWithEarlierReports(List<ScopeReport> newReports) {
+    SortedMap<Scope, ScopeReport> all = new TreeMap<>();
+    reports.forEach(each -> all.put(each.scope(), each));
+    newReports.forEach(each -> all.put(each.scope(), each));
+    return List.copyOf(all.values());
+  }
+
+  /**
+   * Records a failure that will be retried. Either a write to Pound or the kernel failed, or the
+   * replication of local changes could not be started after the write.
+   */
+  synchronized void onWriteFailed(Object writeToken, String error) {
+    recordWriteErrorWithoutMarkingFailed(writeToken, error);
+    transitionUnlessPromotionWriteIsRunning(SinkState.FAILED, writeToken);
+  }
+
+  /**
+   * Stores the error of an aborted write without setting the state to FAILED.
+   *
+   * <p>If the aborted write was a new leader's restore of its records, this method also calls
+   * {@link #onPromotionCancelled}. Otherwise no other write could change the state until the
+   * restore is retried, which may not happen soon.
+   */
+  synchronized void recordWriteErrorWithoutMarkingFailed(Object writeToken, String error) {
+    lastError = error;
+    failures++;
+    if (promotionWrite == writeToken) {
+      onPromotionCancelled();
+    }
+  }
+
+  /**
+   * Resets the state to IDLE if it equals the given state. Used when that state is obsolete, for
+   * example after a proxy restart or while standby sync is paused.
+   */
+  public synchronized void resetToIdleIfCurrentStateIs(SinkState obsoleteState) {
+    if (state == obsoleteState) {
+      transitionTo(SinkState.IDLE);
+    }
+  }
+
+  /**
+   * Changes the state from PARTIAL (some records could not be written) to VERIFIED once those
+   * records no longer matter. That is the case when all of them have been deleted, have expired or
+   * were updated by clients.
+   *
+   * @param isResolved tests whether the failures in a report are obsolete
+   */
+  void clearPartialStateIfFailuresAreObsolete(
+      TableView table, long nowNanos, Predicate<ScopeReport> isResolved) {
+    NodeStatus.SinkStatus now = status();
+    Instant written = now.lastWrite();
+    if (!now.state().equals(SinkState.PARTIAL.name()) || written == null) {
+      return;
+    }
+    List<Scope> lacking =
+        now.lastReports().stream()
+            .filter(report -> !report.complete() && !isResolved.test(report))
+            .map(ScopeReport::scope)
+            .filter(table.counts()::containsKey)
+            .toList();
+    if (!lacking.isEmpty()) {
+      if (nowNanos - reviewedNanos < RECHECK_INTERVAL.toNanos()) {
+        return;
+      }
+      reviewedNanos = nowNanos;
+    }
+    boolean anyLeft =
+        lacking.stream()
+            .flatMap(scope -> table.records(scope).stream())
+            .anyMatch(each -> each.usedMs() <= written.toEpochMilli());
+    synchronized (this) {
+      if (!anyLeft
+          && status()
+              // If the status has changed during the scan above, another write has finished and the
+              // scan's result may be outdated.
+              .equals(now)) {
+        transitionTo(SinkState.VERIFIED);
+      }
+    }
+  }
+
+  /** Returns a warning if the last write failed or was incomplete, or null. */
+  synchronized @Nullable Warning failedOrPartialWriteWarning() {
+    if (state == SinkState.FAILED) {
+      return WarningCatalogue.SINK_FAILED.createWarning(
+          "The records of " + feed + " could not be restored on this host: " + lastError);
+    }
+    return state != SinkState.PARTIAL
+        ? null
+        : WarningCatalogue.SINK_PARTIAL.createWarning(
+            feed
+                + ": The last write to Pound or the kernel was incomplete. "
+                + reports.stream().mapToLong(ScopeReport::refused).sum()
+                + " records were refused, and "
+                + reports.stream().mapToLong(ScopeReport::mismatched).sum()
+                + " had a different value when read back.");
+  }
+
+  /**
+   * Returns whether this member, as a new leader, is still restoring its records, or whether the
+   * last write failed.
+   */
+  synchronized boolean isRestoringOrLastWriteFailed() {
+    return state == SinkState.WRITING || state == SinkState.FAILED;
+  }
+
+  /**
+   * Describes the records that the last write failed to restore, or returns null if there are none.
+   */
+  public synchronized @Nullable String describeRecordsThatFailedToRestore() {
+    SortedMap<String, Long> missing =
+        state == SinkState.VERIFIED ? new TreeMap<>() : countMissingRecordsByReason();
+    long count = missing.values().stream().mapToLong(Long::longValue).sum();
+    return count == 0
+        ? null
+        : feed + " is missing " + count + " records (" + String.join(", ", missing.keySet()) + ")";
+  }
+
+  synchronized SinkState state() {
+    return state;
+  }
+
+  /**
+   * Describes the records that the last write could not restore on this host, or returns null if
+   * there are none. Records that did not fit into a full kernel table are left out, because that
+   * problem is reported separately.
+   */
+  synchronized @Nullable String describeRejectedRecords() {
+    if (state != SinkState.PARTIAL) {
+      return null;
+    }
+    SortedMap<String, Long> missing = countMissingRecordsByReason();
+    missing.remove(Reason.TABLE_FULL.word());
+    long count = missing.values().stream().mapToLong(Long::longValue).sum();
+    return count == 0
+        ? null
+        : count + " records could not be restored (" + String.join(", ", missing.keySet()) + ")";
+  }
+
+  private SortedMap<String, Long> countMissingRecordsByReason() {
+    SortedMap<String, Long> missing = new TreeMap<>();
+    reports.forEach(
+        report -> report.missing().forEach((reason, n) -> missing.merge(reason, n, Long::sum)));
+    return missing;
+  }
+
+  synchronized NodeStatus.SinkStatus status() {
+    return new NodeStatus.SinkStatus(
+        state.name(), since, lastWrite, reports, lastError, writes, failures);
+  }
+}

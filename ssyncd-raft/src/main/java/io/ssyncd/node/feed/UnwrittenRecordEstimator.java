@@ -1,0 +1,226 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.session.Feed;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Estimates how many replicated records have not yet been written to a local Pound or kernel table,
+ * and how long writing them would take. The estimate counts changes instead of comparing tables, so
+ * its cost does not depend on the table's size. Thread-safe; times come from {@link
+ * System#nanoTime}.
+ */
+final class UnwrittenRecordEstimator {
+
+  /**
+   * The estimated time to write one session to Pound, used until a real write has been timed. See
+   * docs/internals/benchmark.md.
+   */
+  private static final long PROXY_RECORD_NANOS = 200_000;
+
+  private static final long KERNEL_RECORD_NANOS = 20_000;
+
+  /**
+   * The number of written records that yield one sample for the estimated write time per record. A
+   * write of fewer records mostly measures fixed costs. It therefore yields a sample only if it was
+   * faster per record than the current estimate.
+   */
+  private static final long SAMPLE_RECORDS = 500;
+
+  /**
+   * The estimated write time per record is the median of this many samples, so that one stalled
+   * write does not change the estimate.
+   */
+  private static final int SAMPLES = 5;
+
+  /**
+   * The multiple of {@link Readiness#MAX_DELAY} above which a backlog lowers the failover readiness
+   * immediately. The backlog is measured as the estimated time to write its records. A smaller
+   * backlog lowers the readiness only after {@link #GRACE_PERIOD}.
+   */
+  private static final int IMMEDIATE_REPORT_FACTOR = 2;
+
+  /**
+   * How long a moderate backlog of unwritten records must persist before it lowers this member's
+   * failover readiness, so that one slow write raises no alarm. A backlog is moderate if writing it
+   * would take between 1 and {@link #IMMEDIATE_REPORT_FACTOR} times {@link Readiness#MAX_DELAY}.
+   */
+  private static final Duration GRACE_PERIOD = Duration.ofSeconds(2);
+
+  private final long[] samples = new long[SAMPLES];
+  private int nextSample;
+  private long recordNanos;
+
+  /**
+   * The total number of changes to the replicated records since replication started, including
+   * changes that are already written to the local proxy or kernel.
+   */
+  private long changes;
+
+  private long written;
+
+  /**
+   * How many times Pound or the kernel has lost all its records, for example in a restart. The
+   * daemon's start counts as one loss, because all records must be written then too.
+   */
+  private long losses = 1;
+
+  private long refills;
+
+  private @Nullable BacklogAtWriteStart running;
+
+  /**
+   * The time at which the running write had sent all records and began to verify them; null before
+   * that.
+   */
+  private @Nullable Long writtenNanos;
+
+  private @Nullable Long excessSinceNanos;
+
+  /**
+   * The counter values at the start of a write to Pound or the kernel. A successful write covers
+   * everything that these values count. Only later changes remain in the backlog.
+   *
+   * @param recordChangeCount the number of changes to the replicated records so far
+   * @param contentLossCount how many times Pound or the kernel has lost all its records so far, for
+   *     example in a restart
+   */
+  record BacklogAtWriteStart(long recordChangeCount, long contentLossCount, long startNanos) {}
+
+  UnwrittenRecordEstimator(Feed feed) {
+    recordNanos = feed.kind().isProxy() ? PROXY_RECORD_NANOS : KERNEL_RECORD_NANOS;
+    Arrays.fill(samples, recordNanos);
+  }
+
+  /**
+   * Increases the backlog by the number of records that applied log entries have added or changed.
+   */
+  synchronized void addChangedRecordCount(long recordCount) {
+    changes += recordCount;
+  }
+
+  /** Records that a snapshot replaced the replicated state, so any record may have changed. */
+  synchronized void onReplicatedStateReplacedBySnapshot() {
+    changes += Integer.MAX_VALUE;
+  }
+
+  /**
+   * Records that the kernel tables were emptied or the proxy was restarted, so all records must be
+   * written again.
+   */
+  synchronized void markAllRecordsUnwritten() {
+    losses++;
+  }
+
+  /**
+   * Marks all changes so far as written. Called on the leader, because its changes come from its
+   * own proxy or kernel and are therefore already there.
+   */
+  synchronized void markUpToDate() {
+    written = changes;
+  }
+
+  synchronized BacklogAtWriteStart markWriteStartedAndCaptureCounters(long nowNanos) {
+    BacklogAtWriteStart write = new BacklogAtWriteStart(changes, losses, nowNanos);
+    running = write;
+    writtenNanos = null;
+    return write;
+  }
+
+  /**
+   * Records a successful write that brought the proxy or kernel fully up to date.
+   *
+   * @param records the number of records that were written
+   */
+  synchronized void onWriteSucceeded(BacklogAtWriteStart write, long records, long nowNanos) {
+    written = Math.max(written, write.recordChangeCount());
+    refills = Math.max(refills, write.contentLossCount());
+    if (records > 0) {
+      // Exclude the time spent reading the records back for verification, because a failover does
+      // not wait for that step.
+      long endNanos = writtenNanos == null ? nowNanos : writtenNanos;
+      updateWriteTimeEstimate(records, (endNanos - write.startNanos()) / records);
+    }
+  }
+
+  /** Updates the estimated write time per record. A large write counts as several samples. */
+  private void updateWriteTimeEstimate(long records, long nanosPerRecord) {
+    long weight = Math.max(records / SAMPLE_RECORDS, nanosPerRecord < recordNanos ? 1 : 0);
+    for (int i = 0; i < Math.min(weight, SAMPLES); i++) {
+      samples[nextSample] = nanosPerRecord;
+      nextSample = (nextSample + 1) % SAMPLES;
+    }
+    long[] sorted = samples.clone();
+    Arrays.sort(sorted);
+    recordNanos = sorted[SAMPLES / 2];
+  }
+
+  /** Records the end of the running write, whatever its result. */
+  synchronized void onWriteEnded() {
+    running = null;
+  }
+
+  synchronized boolean isWriting() {
+    return running != null;
+  }
+
+  /**
+   * Returns whether enough changes are pending that a write should start early, before they would
+   * delay a failover too long.
+   */
+  synchronized boolean isBacklogAtRiskOfDelayingFailover() {
+    return changes - written > Readiness.MAX_DELAY.toNanos() / 5 / Math.max(1, recordNanos);
+  }
+
+  /** Returns the estimated time to write this many records. */
+  synchronized Duration estimateWriteTime(long records) {
+    return Duration.ofNanos(records * recordNanos);
+  }
+
+  /**
+   * Returns how ready this host is for a failover, given the records that are not yet written to
+   * its Pound or kernel.
+   *
+   * @param totalRecords the number of replicated records that belong in that Pound or kernel
+   * @param unsentRecords the number of records that the running write has yet to send; empty if
+   *     unknown
+   */
+  synchronized Readiness readiness(long totalRecords, OptionalLong unsentRecords, long nowNanos) {
+    boolean refilling = refills < losses;
+    BacklogAtWriteStart write = running;
+    if (write != null
+        && writtenNanos == null
+        && unsentRecords.orElse(1) == 0
+        && nowNanos - write.startNanos() > 0) {
+      writtenNanos = nowNanos;
+    }
+    long records =
+        Math.min(
+            totalRecords,
+            write != null && unsentRecords.isPresent()
+                ? unsentRecords.getAsLong() + changes - write.recordChangeCount()
+                : refilling ? totalRecords : changes - written);
+    Duration estimate = estimateWriteTime(records);
+    if (refilling && totalRecords > 0) {
+      return Readiness.catchingUp("the initial standby sync is in progress", records, estimate);
+    }
+    if (estimate.compareTo(Readiness.MAX_DELAY) <= 0) {
+      excessSinceNanos = null;
+      return Readiness.READY;
+    }
+    long since = excessSinceNanos == null ? nowNanos : excessSinceNanos;
+    if (estimate.compareTo(Readiness.MAX_DELAY.multipliedBy(IMMEDIATE_REPORT_FACTOR)) > 0) {
+      since = nowNanos - GRACE_PERIOD.toNanos();
+    }
+    excessSinceNanos = since;
+    return nowNanos - since >= GRACE_PERIOD.toNanos()
+        ? Readiness.catchingUp(
+            "the standby sync has not yet written all replicated records to Pound or the kernel",
+            records,
+            estimate)
+        : Readiness.READY;
+  }
+}

@@ -1,0 +1,86 @@
+package io.ssyncd.node.ingest;
+
+import io.ssyncd.node.RecordImport;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.table.TableView;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * A {@link RecordImport} that adds its records to the leader's batches through its own ingest
+ * queue.
+ */
+public final class QueuedRecordImport extends RecordImport {
+  /**
+   * The maximum number of imported changes that may be queued. It is far below the capacity of the
+   * underlying queue, so that an import never causes an overflow, which would drop changes.
+   */
+  static final int MAX_PENDING = 1 << 16;
+
+  private final TableView table;
+  private final IngestBatcher ingest;
+  private final FeedIntake intake;
+  private final IngestQueueCounters counters = new IngestQueueCounters();
+
+  public QueuedRecordImport(String name, TableView table, IngestBatcher ingest) {
+    this.table = table;
+    this.ingest = ingest;
+    this.intake =
+        new FeedIntake(
+            name,
+            table,
+            FeedIntake.MAX_KEYS,
+            counters,
+            ingest::onChangesQueued,
+            () -> {},
+            ingest::doAllMembersSupportPoundServiceLabels);
+    ingest.addQueue(intake);
+  }
+
+  /**
+   * Queues a change. If some member does not support the record's kind, the change is dropped and
+   * counted as refused, because in the queue it would block all later changes.
+   */
+  @Override
+  public boolean offer(Mutation mutation) {
+    if (!ingest.isSupportedByAllMembers(FeedIntake.kindOf(mutation))) {
+      counters.countRefusedRecord();
+      return true;
+    }
+    return !intake.isClosed() && counters.queueDepth() < MAX_PENDING && intake.offer(mutation);
+  }
+
+  @Override
+  public TableView table() {
+    return table;
+  }
+
+  @Override
+  public boolean readsLabels() {
+    return intake.readsLabels();
+  }
+
+  @Override
+  public CompletableFuture<Void> committed() {
+    return ingest.whenDrained(intake);
+  }
+
+  @Override
+  public boolean isOver() {
+    return intake.isClosed();
+  }
+
+  @Override
+  public int waiting() {
+    return counters.queueDepth();
+  }
+
+  @Override
+  public long refused() {
+    return counters.refusedRecordCount();
+  }
+
+  @Override
+  public void close() {
+    ingest.removeAndCloseQueue(intake);
+  }
+}

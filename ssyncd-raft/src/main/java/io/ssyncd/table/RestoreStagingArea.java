@@ -1,0 +1,86 @@
+package io.ssyncd.table;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionRecord;
+import java.nio.ByteBuffer;
+import java.util.UUID;
+
+/**
+ * Stages the records of a backup restore until all parts have arrived and can replace the live
+ * records. Part of the replicated state. Not thread-safe.
+ */
+final class RestoreStagingArea {
+  private final UUID request;
+  private final long savedAtMs;
+  final ReplicatedRecordStore scopes = new ReplicatedRecordStore();
+  int parts;
+
+  RestoreStagingArea(UUID request, long savedAtMs) {
+    this.request = request;
+    this.savedAtMs = savedAtMs;
+  }
+
+  UUID requestId() {
+    return request;
+  }
+
+  long savedAtMs() {
+    return savedAtMs;
+  }
+
+  long recordCount() {
+    return scopes.stores().mapToLong(ScopeRecordStore::size).sum();
+  }
+
+  Outcome addPart(Entry.RestoreStep.Part part) {
+    if (part.number() <= parts) {
+      return Outcome.DUPLICATE;
+    }
+    if (part.number() != parts + 1) {
+      return Outcome.GAP;
+    }
+    for (Mutation record : part.records()) {
+      scopes.apply(record);
+    }
+    parts++;
+    return Outcome.APPLIED;
+  }
+
+  boolean matchesExpectedCountsAndDigest(Entry.RestoreStep.End end) {
+    return parts == end.parts()
+        && recordCount() == end.records()
+        && scopes.sumOfRecordHashes() == end.digest();
+  }
+
+  /**
+   * Returns the restored records, merged with the live records that were used after the backup was
+   * saved. Those live records win because they belong to active clients.
+   */
+  ReplicatedRecordStore mergeWithRecordsUsedSinceBackup(ReplicatedRecordStore live) {
+    live.records().forEach(records -> records.forEach(this::addLiveRecordIfNewerThanBackup));
+    return scopes;
+  }
+
+  private void addLiveRecordIfNewerThanBackup(SessionRecord record) {
+    if (record.usedMs() > savedAtMs) {
+      SessionRecord saved = scopes.get(record.key());
+      if (saved == null || record.usedMs() > saved.usedMs()) {
+        scopes.put(record);
+      }
+    }
+  }
+
+  long digestOfRequestAndStagedRecords() {
+    byte[] bytes =
+        ByteBuffer.allocate(16 + 8 + 4 + 8)
+            .putLong(request.getMostSignificantBits())
+            .putLong(request.getLeastSignificantBits())
+            .putLong(savedAtMs)
+            .putInt(parts)
+            .putLong(scopes.sumOfRecordHashes())
+            .array();
+    return TableDigest.hash(1, bytes, bytes.length);
+  }
+}

@@ -1,0 +1,43 @@
+package io.ssyncd.node.clock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.TableView;
+import java.lang.reflect.Proxy;
+import java.util.List;
+import java.util.OptionalLong;
+import org.junit.jupiter.api.Test;
+
+class ClockAdjustedTableViewTest {
+  private static final long NOW_MS = 2_000_000_000_000L;
+  private static final long HOUR_MS = 3_600_000;
+
+  /**
+   * A stub of the replicated state that supports only the query for the time of the last clear or
+   * purge.
+   */
+  private static final TableView TABLE =
+      (TableView)
+          Proxy.newProxyInstance(
+              TableView.class.getClassLoader(),
+              new Class<?>[] {TableView.class},
+              (proxy, method, arguments) -> OptionalLong.of(NOW_MS));
+
+  private static OptionalLong watermark(Scope scope, long ownErrorMs, long leadersErrorMs) {
+    HostClock clock = new HostClock(() -> NOW_MS + ownErrorMs, () -> 0);
+    clock.setPeerClockOffsets(List.of(NOW_MS + leadersErrorMs, NOW_MS, NOW_MS, NOW_MS));
+    return new ClockAdjustedTableView(TABLE, () -> leadersErrorMs - ownErrorMs, clock)
+        .clearedOrPurgedAtMs(scope);
+  }
+
+  @Test
+  void convertsTimeOfLastClearOrPurgeToLocalClock() {
+    Scope table = Scope.table("t");
+    assertThat(watermark(table, 0, HOUR_MS)).hasValue(NOW_MS);
+    assertThat(watermark(table, HOUR_MS, HOUR_MS)).hasValue(NOW_MS + HOUR_MS);
+    assertThat(watermark(table, 0, 300)).hasValue(NOW_MS - 300);
+    assertThat(watermark(Scope.farm("f"), HOUR_MS, 0)).hasValue(NOW_MS);
+  }
+}

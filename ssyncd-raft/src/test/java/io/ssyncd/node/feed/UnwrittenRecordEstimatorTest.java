@@ -1,0 +1,120 @@
+package io.ssyncd.node.feed;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.session.Feed;
+import java.time.Duration;
+import java.util.OptionalLong;
+import org.junit.jupiter.api.Test;
+
+class UnwrittenRecordEstimatorTest {
+  private static final long SECOND = 1_000_000_000L;
+  private static final long TOTAL = 50_000;
+
+  private final UnwrittenRecordEstimator backlog = new UnwrittenRecordEstimator(Feed.farm("f1"));
+
+  private Readiness readinessAt(long nanos) {
+    return backlog.readiness(TOTAL, OptionalLong.empty(), nanos);
+  }
+
+  private void write(long records, long nanos) {
+    backlog.onWriteSucceeded(backlog.markWriteStartedAndCaptureCounters(0), records, nanos);
+    backlog.onWriteEnded();
+  }
+
+  @Test
+  void backlogContainsAllRecordsBeforeFirstWrite() {
+    assertThat(readinessAt(0).backlog()).isEqualTo(TOTAL);
+    assertThat(readinessAt(0).estimate()).isEqualTo(Duration.ofSeconds(10));
+    assertThat(backlog.readiness(0, OptionalLong.empty(), 0)).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void backlogIncludesUnwrittenRecordsAndThoseChangedDuringWrite() {
+    UnwrittenRecordEstimator.BacklogAtWriteStart unused =
+        backlog.markWriteStartedAndCaptureCounters(0);
+    backlog.addChangedRecordCount(5);
+
+    assertThat(backlog.readiness(TOTAL, OptionalLong.of(100), 0).backlog()).isEqualTo(105);
+  }
+
+  @Test
+  void memberIsNotReadyIfProxyLosesSessionsDuringWrite() {
+    UnwrittenRecordEstimator.BacklogAtWriteStart write =
+        backlog.markWriteStartedAndCaptureCounters(0);
+    backlog.markAllRecordsUnwritten();
+    backlog.onWriteSucceeded(write, 0, 0);
+    backlog.onWriteEnded();
+    assertThat(readinessAt(0).state()).isEqualTo(Readiness.State.CATCHING_UP);
+
+    write(0, 0);
+    assertThat(readinessAt(0)).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void largeBacklogIsReportedImmediatelyAndSmallOneOnlyIfItPersists() {
+    write(0, 0);
+    backlog.addChangedRecordCount(6_000);
+    assertThat(readinessAt(0)).isEqualTo(Readiness.READY);
+    assertThat(readinessAt(2 * SECOND).backlog()).isEqualTo(6_000);
+
+    write(0, 0);
+    assertThat(readinessAt(3 * SECOND)).isEqualTo(Readiness.READY);
+    backlog.addChangedRecordCount(24_000);
+    assertThat(readinessAt(3 * SECOND).backlog()).isEqualTo(24_000);
+  }
+
+  @Test
+  void backlogContainsAllRecordsAfterSnapshotReplacesReplicatedState() {
+    write(0, 0);
+    backlog.onReplicatedStateReplacedBySnapshot();
+    assertThat(readinessAt(0).backlog()).isEqualTo(TOTAL);
+
+    write(0, 0);
+    assertThat(readinessAt(0)).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void estimatedWriteTimeAdaptsToMeasuredWriteDurations() {
+    for (int i = 0; i < 20; i++) {
+      write(1_000, SECOND);
+    }
+    write(1, 60 * SECOND);
+
+    assertThat(backlog.estimateWriteTime(1_000))
+        .isBetween(Duration.ofMillis(990), Duration.ofSeconds(1));
+  }
+
+  @Test
+  void oneStalledWriteDoesNotChangeEstimatedWriteTime() {
+    write(600, 2 * SECOND);
+
+    assertThat(backlog.estimateWriteTime(1_000)).isEqualTo(Duration.ofMillis(200));
+  }
+
+  /**
+   * A high estimate of the write time makes writes start early, so only small writes remain to
+   * correct the estimate.
+   */
+  @Test
+  void estimatedWriteTimeDropsAfterSeveralSmallFastWrites() {
+    write(5_000, 10 * SECOND);
+    assertThat(backlog.estimateWriteTime(1_000)).isEqualTo(Duration.ofSeconds(2));
+
+    for (int i = 0; i < 3; i++) {
+      write(100, SECOND / 25);
+    }
+    assertThat(backlog.estimateWriteTime(1_000)).isEqualTo(Duration.ofMillis(400));
+  }
+
+  @Test
+  void writeTimeEstimateExcludesReadBackVerification() {
+    UnwrittenRecordEstimator.BacklogAtWriteStart write =
+        backlog.markWriteStartedAndCaptureCounters(0);
+    Readiness unused = backlog.readiness(TOTAL, OptionalLong.of(0), 2 * SECOND);
+    backlog.onWriteSucceeded(write, 5_000, 10 * SECOND);
+
+    assertThat(backlog.estimateWriteTime(5_000)).isEqualTo(Duration.ofSeconds(2));
+  }
+}

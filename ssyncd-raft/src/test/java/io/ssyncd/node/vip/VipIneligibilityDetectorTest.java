@@ -1,0 +1,110 @@
+package io.ssyncd.node.vip;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class VipIneligibilityDetectorTest {
+  private static final Duration STATE_DELAY = VipIneligibilityDetector.VRRP_STATE_DELAY;
+  private final VrrpStateTracker states = new VrrpStateTracker(List.of());
+  private final VipIneligibilityDetector refusal = new VipIneligibilityDetector(states, true);
+  private String obstacle;
+  private long nowNanos;
+
+  private void reportState(VrrpState state, int priority) {
+    states.applyNotification(new VrrpNotification(false, "VI_1", state, priority));
+  }
+
+  private String reason(int trackValue, Duration later) {
+    nowNanos += later.toNanos();
+    return refusal.findReasonHostCannotGetVip(trackValue, obstacle, nowNanos);
+  }
+
+  /**
+   * Returns why keepalived refuses the VIP, after the current VRRP state has lasted long enough to
+   * count.
+   */
+  private String reasonAfterDelay(int trackValue) {
+    String unused = reason(trackValue, Duration.ZERO);
+    return reason(trackValue, STATE_DELAY);
+  }
+
+  @Test
+  void reportsPersistentVrrpFaultUntilKeepalivedChangesState() {
+    reportState(VrrpState.FAULT, 103);
+    assertThat(reason(TrackFile.READY, Duration.ZERO)).isNull();
+    assertThat(reason(TrackFile.READY, STATE_DELAY)).isEqualTo(VipIneligibilityDetector.FAULT);
+    assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ofHours(1)))
+        .isEqualTo(VipIneligibilityDetector.FAULT);
+    assertThat(refusal.isKeepalivedInFaultNotCausedBySsyncd()).isTrue();
+    reportState(VrrpState.BACKUP, 53);
+    assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ZERO)).isNull();
+    assertThat(refusal.isKeepalivedInFaultNotCausedBySsyncd()).isFalse();
+  }
+
+  @Test
+  void ignoresVrrpFaultThatTheTrackFileForced() {
+    reportState(VrrpState.FAULT, 103);
+    assertThat(reasonAfterDelay(TrackFile.FORCE_FAULT)).isNull();
+  }
+
+  @Test
+  void reportsStoppedKeepalivedEvenWhileTrackFileForcesFault() {
+    reportState(VrrpState.FAULT, 103);
+    obstacle = VipIneligibilityDetector.NOT_RUNNING;
+    assertThat(reason(TrackFile.FORCE_FAULT, Duration.ZERO)).isNull();
+    assertThat(reason(TrackFile.FORCE_FAULT, VipIneligibilityDetector.HOST_PROBLEM_DELAY))
+        .isEqualTo(obstacle);
+    obstacle = null;
+    assertThat(reason(TrackFile.FORCE_FAULT, Duration.ZERO)).isNull();
+  }
+
+  @Test
+  void reportsAStoppedKeepalivedUntilItStartsAgain() {
+    reportState(VrrpState.STOP, 103);
+    assertThat(reasonAfterDelay(TrackFile.FORCE_FAULT))
+        .isEqualTo(VipIneligibilityDetector.NOT_RUNNING);
+    reportState(VrrpState.FAULT, 103);
+    assertThat(reason(TrackFile.FORCE_FAULT, Duration.ZERO)).isNull();
+  }
+
+  @Test
+  void reportsVrrpPriorityOneUntilPriorityRises() {
+    reportState(VrrpState.BACKUP, 103);
+    reportState(VrrpState.BACKUP_PRIORITY, 1);
+    assertThat(reasonAfterDelay(TrackFile.NOT_READY))
+        .isEqualTo(VipIneligibilityDetector.LOWEST_PRIORITY);
+    assertThat(reason(TrackFile.NOT_READY, Duration.ofHours(1))).isNotNull();
+    reportState(VrrpState.BACKUP_PRIORITY, 103);
+    assertThat(reason(TrackFile.NOT_READY, Duration.ZERO)).isNull();
+  }
+
+  /**
+   * If the track file's own effect counted, a host with VRRP priority 50 would never be ready again
+   * after one Pound failure.
+   */
+  @Test
+  void ignoresVrrpPriorityOneCausedByTrackFile() {
+    reportState(VrrpState.BACKUP, 50);
+    reportState(VrrpState.BACKUP_PRIORITY, 1);
+    assertThat(reasonAfterDelay(TrackFile.CANNOT_SERVE_ALL)).isNull();
+  }
+
+  @Test
+  void stillReportsVrrpPriorityOneForAMinuteAfterTrackFileForcesIt() {
+    reportState(VrrpState.BACKUP, 50);
+    reportState(VrrpState.BACKUP_PRIORITY, 1);
+    assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNotNull();
+    assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ofSeconds(59))).isNotNull();
+    assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ofSeconds(1))).isNull();
+  }
+
+  /** Without {@code vrrp_notify_priority_changes}, keepalived would not report the recovery. */
+  @Test
+  void ignoresVrrpPriorityOneIfKeepalivedDoesNotReportPriorityChanges() {
+    reportState(VrrpState.BACKUP, 1);
+    assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNull();
+  }
+}

@@ -1,0 +1,100 @@
+package io.ssyncd.sink.pair;
+
+import io.ssyncd.node.HostRecords;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.table.TableView;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Translates replicated sessions for a legacy backup (the old C++ ssyncd), which identifies
+ * listeners, services and backends by their positions in pound.cfg. Replicated sessions normally
+ * use stable IDs instead, which survive a reordering of that file. The translation uses this host's
+ * pound.cfg.
+ *
+ * <p>Older records still use positions. If a session is replicated in both forms, the backup gets
+ * the newer one. Each connection has its own instance. Not thread-safe.
+ */
+final class StableIdToPoundPositionMapper {
+  private static final long RECHECK_INTERVAL_NANOS = 1_000_000_000;
+
+  private final HostRecords localRecords;
+  private final TableView table;
+
+  /** One sample session for each backend that this host's Pound lacks. */
+  private final Map<Backend, HttpSession> unmappable = new HashMap<>();
+
+  private long lastCheckNanos = System.nanoTime();
+
+  StableIdToPoundPositionMapper(HostRecords localRecords, TableView table) {
+    this.localRecords = localRecords;
+    this.table = table;
+  }
+
+  private record Backend(String farm, long listener, long service, long backend) {
+    static Backend of(HttpSession session) {
+      HttpKey key = session.key();
+      return new Backend(key.farm(), key.listener(), key.service(), session.backend());
+    }
+  }
+
+  /**
+   * Returns the session with its listener, service and backend given as positions in this host's
+   * pound.cfg. Returns null if that file lacks the service or backend.
+   */
+  @Nullable HttpSession toPositionsInLocalPoundConfig(HttpSession session) {
+    HttpSession mapped =
+        session.key().isLabelled() ? lookUpPositionsInLocalPoundConfig(session) : session;
+    if (mapped == null) {
+      unmappable.put(Backend.of(session), session);
+    }
+    return mapped;
+  }
+
+  private @Nullable HttpSession lookUpPositionsInLocalPoundConfig(HttpSession session) {
+    return (HttpSession) localRecords.here(session).orElse(null);
+  }
+
+  /**
+   * Returns the session key with its listener and service given as positions in this host's
+   * pound.cfg. Returns null if that file lacks the service.
+   */
+  @Nullable HttpKey toPositionsInLocalPoundConfig(HttpKey key) {
+    return key.isLabelled() ? (HttpKey) localRecords.here(key).orElse(null) : key;
+  }
+
+  /**
+   * Returns whether some sessions could not be translated because this host's Pound lacks their
+   * service or backend.
+   */
+  boolean hasSessionsWithNoLocalServiceOrBackend() {
+    return !unmappable.isEmpty();
+  }
+
+  /**
+   * Returns whether a session that could not be translated to positions in this host's pound.cfg
+   * can be translated now, for example because this host's Pound has started. Checks at most once
+   * per second.
+   */
+  boolean hasMissingServiceOrBackendAppeared() {
+    long nanos = System.nanoTime();
+    if (unmappable.isEmpty() || nanos - lastCheckNanos < RECHECK_INTERVAL_NANOS) {
+      return false;
+    }
+    lastCheckNanos = nanos;
+    return unmappable
+        .values()
+        .removeIf(session -> lookUpPositionsInLocalPoundConfig(session) != null);
+  }
+
+  /**
+   * A session can be replicated under two keys: one with its service's stable ID, and one with the
+   * service's position in pound.cfg. Given one key, returns the replicated session under the other
+   * key, or null if there is none.
+   */
+  @Nullable HttpSession findSessionUnderAlternateServiceKey(HttpKey key) {
+    return (HttpSession) localRecords.other(key, table);
+  }
+}

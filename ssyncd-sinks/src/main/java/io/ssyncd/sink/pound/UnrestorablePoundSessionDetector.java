@@ -1,0 +1,268 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.pound.PoundFarm;
+import io.ssyncd.source.pound.PoundLink;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.EnumMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds replicated sessions that this host's Pound would refuse because of its pound.cfg. Whether
+ * such a session is reported depends on the cause:
+ *
+ * <ul>
+ *   <li>If the session is refused although its backend exists on this host, for example because its
+ *       service was renamed, it is always reported.
+ *   <li>If this host lacks the session's backend or service, the session is reported only if the
+ *       leader may still use that backend. That is assumed if the leader's pound.cfg differs from
+ *       this host's, or if the leader has recently replicated a session for the backend.
+ * </ul>
+ *
+ * <p>Each new session is checked when its log entry is applied. A full scan runs only after a
+ * relevant change or while a problem exists, so a healthy farm costs almost nothing.
+ */
+final class UnrestorablePoundSessionDetector {
+  /**
+   * How long the leader is assumed to still have a backend after it last replicated a session for
+   * that backend.
+   */
+  private static final Duration BACKEND_IN_USE_PERIOD = Duration.ofMinutes(1);
+
+  /**
+   * The maximum number of backends that are tracked as missing on this host but in use on the
+   * leader ({@link #usedNanos}). The limit bounds memory use. Sessions of an untracked backend
+   * count as a readiness problem only if this host's pound.cfg differs from the leader's.
+   */
+  private static final int MAX_BACKENDS = 4096;
+
+  private record Backend(long listener, long service, long backend) {
+    Backend(HttpSession session) {
+      this(session.key().listener(), session.key().service(), session.backend());
+    }
+  }
+
+  /**
+   * The conditions under which the replicated sessions were last scanned. A change in any of them
+   * triggers a new scan.
+   */
+  private record LastSessionScanInputs(
+      @Nullable PoundFarm farm, Optional<String> leaderConfigDigest, long leadershipPeriod) {}
+
+  private final PoundLink link;
+  private final Scope scope;
+  private final AtomicBoolean scanDue = new AtomicBoolean();
+
+  /**
+   * The backends that are missing from this host's pound.cfg, each with the time at which the
+   * current leader last replicated a session for that backend.
+   */
+  private final Map<Backend, Long> usedNanos = new ConcurrentHashMap<>();
+
+  private volatile Optional<String> leadersDigest = Optional.empty();
+  private volatile @Nullable Warning warning;
+  private volatile Readiness asFollower = Readiness.READY;
+  private volatile Readiness asLeader = Readiness.READY;
+
+  // Only the thread that runs the periodic check accesses the following fields.
+  private @Nullable LastSessionScanInputs scanned;
+  private Set<Backend> removedEverywhere = Set.of();
+
+  UnrestorablePoundSessionDetector(PoundLink link) {
+    this.link = link;
+    this.scope = Scope.farm(link.config().farm());
+  }
+
+  /**
+   * Returns the warning about sessions that Pound would refuse although their backends exist on
+   * this host. May be called from any thread.
+   */
+  Optional<Warning> warning() {
+    return Optional.ofNullable(warning);
+  }
+
+  /**
+   * Stores the digest of the leader's pound.cfg. The argument is empty if this member is itself the
+   * leader. May be called from any thread.
+   */
+  void setLeaderPoundConfigDigest(Optional<String> digest) {
+    leadersDigest = digest;
+  }
+
+  /**
+   * Schedules a scan of all replicated sessions if this host's Pound would refuse one of the
+   * sessions that were just replicated.
+   *
+   * @param mutations the changes that were just applied; an empty list means that any session may
+   *     have changed, and always schedules a scan
+   */
+  void onMutationsApplied(List<Mutation> mutations) {
+    PoundFarm farm = link.farm().running();
+    if (mutations.isEmpty() || farm == null) {
+      scanDue.set(true);
+      return;
+    }
+    long nowMs = link.config().clock().clusterTimeMillis();
+    for (Mutation mutation : mutations) {
+      if (mutation instanceof Mutation.Put put
+          && put.session() instanceof HttpSession session
+          && session.key().scopeName().equals(scope.name())) {
+        Reason reason = farm.refusal(session, nowMs);
+        if (reason != null
+            && (reason.isFaultOfHost() || indicatesMissingLocalServiceOrBackend(reason))) {
+          if (indicatesMissingLocalServiceOrBackend(reason) && usedNanos.size() < MAX_BACKENDS) {
+            usedNanos.put(new Backend(session), System.nanoTime());
+          }
+          scanDue.set(true);
+        }
+      }
+    }
+  }
+
+  /**
+   * Returns whether the reason means that the local pound.cfg lacks the session's listener, service
+   * or backend. A disabled backend counts as missing.
+   */
+  private static boolean indicatesMissingLocalServiceOrBackend(Reason reason) {
+    return reason == Reason.UNKNOWN_LISTENER
+        || reason == Reason.UNKNOWN_SERVICE
+        || reason == Reason.UNKNOWN_BACKEND
+        || reason == Reason.DISABLED_BACKEND;
+  }
+
+  /**
+   * Returns whether this host's Pound would accept the replicated sessions, as of the last scan.
+   * May be called from any thread.
+   *
+   * <p>A backend that is missing from the local pound.cfg is a problem on a follower, but not on
+   * the leader. Each scan computes a result for both roles, so the result is correct immediately
+   * after an election. Otherwise a new leader would report the problem until the next scan, and
+   * give up leadership.
+   */
+  Readiness readiness() {
+    return leadersDigest.isPresent() ? asFollower : asLeader;
+  }
+
+  /**
+   * Determines whether the running Pound would accept the replicated sessions. Only one thread may
+   * call this method.
+   */
+  void rescanIfPoundMayRefuseSessions(TableView replicatedState) {
+    PoundFarm farm = link.farm().running();
+    Optional<String> leaders = leadersDigest;
+    LastSessionScanInputs inputs =
+        new LastSessionScanInputs(farm, leaders, replicatedState.epoch());
+    long now = System.nanoTime();
+    boolean newLeader = scanned != null && scanned.leadershipPeriod() != inputs.leadershipPeriod();
+    usedNanos
+        .values()
+        .removeIf(
+            used -> newLeader || leaders.isEmpty() || now - used > BACKEND_IN_USE_PERIOD.toNanos());
+    if (scanDue.getAndSet(false) || !inputs.equals(scanned) || asFollower.isProblem()) {
+      scanned = inputs;
+      setWarningAndReadinessFromRefusedSessions(
+          farm == null ? Map.of() : countSessionsPoundWouldRefuse(replicatedState, farm, leaders));
+    }
+  }
+
+  private Map<Reason, Long> countSessionsPoundWouldRefuse(
+      TableView table, PoundFarm farm, Optional<String> leaderConfigDigest) {
+    boolean differs =
+        leaderConfigDigest.isPresent() && !leaderConfigDigest.get().equals(farm.config().digest());
+    long nowMs = link.config().clock().clusterTimeMillis();
+    Map<Reason, Long> refused = new EnumMap<>(Reason.class);
+    Set<Backend> removed = new HashSet<>();
+    for (SessionRecord record : table.records(scope)) {
+      HttpSession session = (HttpSession) record;
+      Reason reason = farm.refusal(session, nowMs);
+      if (reason == null) {
+        continue;
+      }
+      boolean counts = reason.isFaultOfHost();
+      if (indicatesMissingLocalServiceOrBackend(reason)) {
+        Backend backend = new Backend(session);
+        counts =
+            usedNanos.containsKey(backend) || (differs && !removedEverywhere.contains(backend));
+        if (!counts && removed.size() < MAX_BACKENDS) {
+          removed.add(backend);
+        }
+      }
+      if (counts) {
+        refused.merge(reason, 1L, Long::sum);
+      }
+    }
+    // Remember the backends that neither this host nor the leader has. An operator removed them on
+    // purpose, so their sessions are not a problem. Until the leader reports the digest of its
+    // pound.cfg, it is unknown whether the leader lacks them too, so remember none.
+    removedEverywhere = leaderConfigDigest.isPresent() ? removed : Set.of();
+    return refused;
+  }
+
+  private void setWarningAndReadinessFromRefusedSessions(Map<Reason, Long> refused) {
+    // Set the warning first, so that a thread that sees the new readiness also sees the matching
+    // warning.
+    warning =
+        refused.entrySet().stream()
+            .filter(each -> each.getKey().isFaultOfHost())
+            .max(Map.Entry.comparingByValue())
+            .map(each -> buildWarning(each.getKey(), each.getValue()))
+            .orElse(null);
+    asFollower = notReadyIfPoundWouldRefuseSessions(refused.keySet().stream());
+    asLeader =
+        notReadyIfPoundWouldRefuseSessions(refused.keySet().stream().filter(Reason::isFaultOfHost));
+  }
+
+  private static Readiness notReadyIfPoundWouldRefuseSessions(Stream<Reason> reasons) {
+    return reasons
+        .findFirst()
+        .map(
+            reason ->
+                Readiness.notReady(
+                    "Pound would refuse sessions: " + explainWhyPoundRefusesSessions(reason)))
+        .orElse(Readiness.READY);
+  }
+
+  private Warning buildWarning(Reason reason, long count) {
+    WarningCatalogue code =
+        reason == Reason.RENAMED_SERVICE
+            ? WarningCatalogue.RENAMED_SERVICE
+            : WarningCatalogue.SESSIONS_REFUSED;
+    return code.createWarning(
+        "%s: this host's Pound would refuse %d sessions, because %s."
+            .formatted(scope, count, explainWhyPoundRefusesSessions(reason)));
+  }
+
+  private static String explainWhyPoundRefusesSessions(Reason reason) {
+    String text =
+        switch (reason) {
+          case RENAMED_SERVICE -> "their service has another name in that Pound's configuration";
+          case AMBIGUOUS_SERVICE ->
+              "their service's name is ambiguous: that Pound's configuration uses it several times"
+                  + " on one port";
+          case ADDRESS_CHANGED -> "their backend has another address in that Pound's configuration";
+          case UNKNOWN_LISTENER ->
+              "that Pound's configuration lacks a listener that the leader has";
+          case UNKNOWN_SERVICE -> "that Pound's configuration lacks a service that the leader has";
+          case UNKNOWN_BACKEND -> "that Pound's configuration lacks a backend that the leader has";
+          case DISABLED_BACKEND -> "that Pound's configuration disables their backend";
+          default -> "they do not fit that Pound's configuration";
+        };
+    return text + " (" + reason.word() + ")";
+  }
+}

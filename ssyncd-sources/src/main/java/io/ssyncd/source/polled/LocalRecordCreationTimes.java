@@ -1,0 +1,90 @@
+package io.ssyncd.source.polled;
+
+import io.ssyncd.session.SessionKey;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Objects;
+
+/**
+ * Remembers when this host assigned a backend to a client for which it had no local record.
+ * Thread-safe.
+ *
+ * <p>The cluster may already have a different backend for that client. The time of the assignment
+ * then decides which backend wins:
+ *
+ * <ul>
+ *   <li>At first, the replicated backend wins, because this host chose without knowing it.
+ *   <li>Once the client has used the local backend for {@link #SETTLE_TIME}, the local backend
+ *       wins.
+ *   <li>If the time is no longer remembered, the newer of the two records wins.
+ * </ul>
+ */
+public final class LocalRecordCreationTimes {
+  /**
+   * How long a client must use a backend that this host assigned before that backend replaces the
+   * replicated one. During a failover, a balancer may hold the VIP for only a moment. Without this
+   * delay, the backends that it assigns in that moment would replace the replicated ones.
+   */
+  static final Duration SETTLE_TIME = Duration.ofSeconds(10);
+
+  /**
+   * How long this class remembers a record after this host last created or deleted it. A record
+   * that is created again within this time keeps its remembered creation time. After this time, it
+   * counts as a new session.
+   */
+  static final Duration EXPIRY = Duration.ofMinutes(10);
+
+  private static final int MAX_ENTRIES = 16_384;
+  private static final long LONG_AGO = Long.MIN_VALUE;
+
+  private record CreatedRecord(long createdMs, long updatedMs) {}
+
+  /**
+   * The creation and update time of each remembered record. The least recently updated record comes
+   * first.
+   */
+  private final Map<SessionKey, CreatedRecord> entries = new LinkedHashMap<>();
+
+  /**
+   * Remembers that this host created a record for a client at {@code atMs}. Repeated calls within
+   * {@link #EXPIRY} keep the first creation time.
+   */
+  public synchronized void onRecordCreatedLocally(SessionKey key, long atMs) {
+    CreatedRecord before = entries.get(key);
+    boolean isNew = before == null || atMs - before.updatedMs() >= EXPIRY.toMillis();
+    storeAndEvictOldestIfFull(
+        key, new CreatedRecord(isNew ? atMs : Objects.requireNonNull(before).createdMs(), atMs));
+  }
+
+  /**
+   * Remembers that a client's record was deleted on this host before it expired. The next backend
+   * that this host assigns to the client then replaces the replicated backend immediately, instead
+   * of after {@link #SETTLE_TIME}.
+   */
+  public synchronized void onRecordDeletedBeforeExpiry(SessionKey key, long atMs) {
+    storeAndEvictOldestIfFull(key, new CreatedRecord(LONG_AGO, atMs));
+  }
+
+  /** Forgets a record that has reached its TTL. */
+  public synchronized void onRecordExpired(SessionKey key) {
+    entries.remove(key);
+  }
+
+  /**
+   * Returns whether this host created the record less than {@link #SETTLE_TIME} before {@code
+   * usedMs}.
+   */
+  public synchronized boolean wasCreatedShortlyBefore(SessionKey key, long usedMs) {
+    CreatedRecord entry = entries.get(key);
+    return entry != null && usedMs < entry.createdMs() + SETTLE_TIME.toMillis();
+  }
+
+  private void storeAndEvictOldestIfFull(SessionKey key, CreatedRecord entry) {
+    entries.remove(key);
+    entries.put(key, entry);
+    if (entries.size() > MAX_ENTRIES) {
+      entries.remove(entries.keySet().iterator().next());
+    }
+  }
+}

@@ -1,0 +1,117 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.node.StandbyIntake;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.source.polled.LocalRecordCreationTimes;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Submits for replication the sessions that clients create or use on a standby's Pound. Sessions
+ * that ssyncd itself wrote to Pound are not submitted.
+ *
+ * <p>Every session event from Pound is caused by a client request, because Pound sends no events
+ * for ssyncd's writes.
+ *
+ * <p>While ssyncd is writing, Pound may omit the events for client requests too. This class
+ * therefore also inspects dumps of all sessions. A dumped session is submitted if it differs both
+ * from the version that Pound last reported and from the version that ssyncd wrote.
+ *
+ * <p>Guarded by the lock of {@link PoundSource}.
+ */
+final class StandbyPoundSessionCollector {
+  private final PoundLink link;
+  private final StandbyIntake intake;
+  private final long sinceMs;
+  private final LocalRecordCreationTimes created;
+  private PoundKeyScheme keyScheme;
+
+  StandbyPoundSessionCollector(
+      PoundLink link,
+      StandbyIntake intake,
+      long sinceMs,
+      PoundKeyScheme keyScheme,
+      LocalRecordCreationTimes created) {
+    this.link = link;
+    this.intake = intake;
+    // sinceMs is the time at which this member became a standby. Round it down to a whole second,
+    // because it is compared with Pound's session timestamps, which have one-second resolution.
+    this.sinceMs = sinceMs / 1000 * 1000;
+    this.keyScheme = keyScheme;
+    this.created = created;
+  }
+
+  StandbyIntake standbyIngestQueue() {
+    return intake;
+  }
+
+  void setKeyScheme(PoundKeyScheme newKeyScheme) {
+    keyScheme = newKeyScheme;
+  }
+
+  void onSessionReportedByPound(Mirrored mirrored, boolean duringSessionDump) {
+    HttpSession session = mirrored.session();
+    if (duringSessionDump
+        && (hasSameBackendAndIsNoNewerThan(session, mirrored.versionReplacedByLastPoundEvent())
+            || !wasUsedSinceBecomingStandby(session))) {
+      return;
+    }
+    HttpSession sent = link.sessionsSentSinceLastDump().get(session.key());
+    HttpSession replicatedForm = keyScheme.toReplicatedSession(session).orElse(null);
+    if (replicatedForm == null
+        || (duringSessionDump && hasSameBackendAndIsNoNewerThan(session, sent))) {
+      return;
+    }
+    if (mirrored.versionReplacedByLastPoundEvent() == null && sent == null) {
+      created.onRecordCreatedLocally(replicatedForm.key(), session.lastAccessMs());
+    }
+    // Last-access updates are normally throttled. Publish every update of a session that a client
+    // recently created on this standby, so that the replicated session is not older than the copy
+    // in this standby's Pound.
+    if (created.wasCreatedShortlyBefore(replicatedForm.key(), session.lastAccessMs())
+        || hasChangedEnoughToPublish(mirrored)) {
+      intake.offer(replicatedForm);
+      mirrored.setLastVersionSubmittedToCluster(session);
+    }
+  }
+
+  /**
+   * Records that Pound deleted a session, and whether the session had expired. Pound deletes an
+   * unexpired session when the backend fails or an operator removes the session.
+   */
+  void onSessionDeleted(HttpSession lastKnownSession) {
+    if (!link.farm().isExpired(lastKnownSession, link.config().clock())) {
+      long nowMs = link.config().clock().clusterTimeMillis();
+      keyScheme
+          .toReplicatedKey(lastKnownSession.key())
+          .ifPresent(key -> created.onRecordDeletedBeforeExpiry(key, nowMs));
+    } else {
+      keyScheme.toReplicatedKey(lastKnownSession.key()).ifPresent(created::onRecordExpired);
+    }
+  }
+
+  /**
+   * Returns whether a client has used the session since this member became a standby. Returns false
+   * if the session's timestamp is in the future, because such a timestamp was recorded before the
+   * host's clock was set back.
+   */
+  private boolean wasUsedSinceBecomingStandby(HttpSession session) {
+    return session.lastAccessMs() >= sinceMs
+        && link.timestampConverter().capLastAccessAtCurrentTime(session).equals(session);
+  }
+
+  private boolean hasChangedEnoughToPublish(Mirrored mirrored) {
+    HttpSession now = mirrored.session();
+    HttpSession before = mirrored.lastVersionSubmittedToCluster();
+    long interval = link.config().thinning().intervalMs(link.farm().ttlMs(now.key()));
+    return before == null
+        || before.backend() != now.backend()
+        || Math.abs(now.lastAccessMs() - before.lastAccessMs()) >= interval;
+  }
+
+  private static boolean hasSameBackendAndIsNoNewerThan(
+      HttpSession session, @Nullable HttpSession other) {
+    return other != null
+        && other.backend() == session.backend()
+        && other.lastAccessMs() / 1000 >= session.lastAccessMs() / 1000;
+  }
+}

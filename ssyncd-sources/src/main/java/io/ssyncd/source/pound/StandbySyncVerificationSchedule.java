@@ -1,0 +1,99 @@
+package io.ssyncd.source.pound;
+
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides when a standby should request a dump of Pound's sessions to verify the sessions that it
+ * wrote. Thread-safe; times are {@link System#nanoTime} values.
+ *
+ * <p>A dump has two costs. A failover must wait for it to finish. Also, Pound 2.8a.15 dumps its
+ * sessions without locking, so it can crash if it removes expired sessions at the same time.
+ */
+final class StandbySyncVerificationSchedule {
+  /**
+   * The largest number of sessions in Pound for which a standby routinely verifies its writes with
+   * a session dump. A failover must wait for a running dump, and a dump of this size takes well
+   * below one second.
+   */
+  private static final int MAX_SESSIONS_FOR_READ_BACK = 20_000;
+
+  /**
+   * The largest ratio of the sessions in Pound to the sessions written since the last dump at which
+   * a standby routinely verifies its writes with a dump. The first {@link #SMALL_FARM_SESSIONS}
+   * sessions in Pound are not counted. Up to this ratio, the dump costs Pound far less time than
+   * the writes did.
+   */
+  private static final int MAX_TOTAL_TO_SENT_RATIO = 4;
+
+  /**
+   * If Pound holds at most this many sessions, a session dump is so cheap that a standby can
+   * request one after every write.
+   */
+  private static final int SMALL_FARM_SESSIONS = 1_000;
+
+  /**
+   * The minimum time between routine session dumps if Pound holds more than {@link
+   * #SMALL_FARM_SESSIONS} sessions. More frequent dumps would leave a standby too little time to
+   * write new sessions to its Pound as fast as they arrive.
+   */
+  private static final Duration MIN_SPACING = Duration.ofSeconds(10);
+
+  /**
+   * The earliest time after one of Pound's sweeps of expired sessions at which the next sweep is
+   * expected. Routine dumps are avoided while a sweep is expected, because a dump during a sweep
+   * can crash Pound. Pound sweeps every 60 to 120 s, depending on its {@code Alive} setting; see
+   * thr_timer in Pound's svc.c.
+   */
+  private static final Duration EARLIEST_NEXT_SWEEP = Duration.ofSeconds(55);
+
+  private static final Duration LATEST_NEXT_SWEEP = Duration.ofSeconds(125);
+
+  private @Nullable Long sweepNanos;
+  private @Nullable Long dumpNanos;
+  private boolean lostSessions;
+
+  /** Records that Pound reported the deletion of an expired session. */
+  synchronized void onSessionExpired(long nowNanos) {
+    sweepNanos = nowNanos;
+  }
+
+  /**
+   * Makes a session dump due, because Pound deleted an unexpired session, for example after a
+   * backend failure. The dump reveals any further deletions that Pound did not report while ssyncd
+   * was writing to it.
+   */
+  synchronized void onSessionDeletedBeforeExpiry() {
+    lostSessions = true;
+  }
+
+  synchronized void onDumpRequested(long nowNanos) {
+    dumpNanos = nowNanos;
+    lostSessions = false;
+  }
+
+  /**
+   * Returns whether a standby should now request a dump of Pound's sessions, to verify the sessions
+   * that it wrote to Pound.
+   *
+   * @param sessionsInPound the number of sessions that Pound has reported
+   * @param sessionsSentSinceLastDump the number of sessions that ssyncd has written to Pound since
+   *     the last dump
+   */
+  synchronized boolean isDumpDue(
+      int sessionsInPound, int sessionsSentSinceLastDump, long nowNanos) {
+    boolean sweepExpected =
+        sweepNanos != null
+            && nowNanos - sweepNanos >= EARLIEST_NEXT_SWEEP.toNanos()
+            && nowNanos - sweepNanos < LATEST_NEXT_SWEEP.toNanos();
+    boolean cheap =
+        sessionsInPound + sessionsSentSinceLastDump <= MAX_SESSIONS_FOR_READ_BACK
+            && (long) sessionsSentSinceLastDump * MAX_TOTAL_TO_SENT_RATIO + SMALL_FARM_SESSIONS
+                >= sessionsInPound;
+    boolean tooSoon =
+        sessionsInPound > SMALL_FARM_SESSIONS
+            && dumpNanos != null
+            && nowNanos - dumpNanos < MIN_SPACING.toNanos();
+    return lostSessions || (cheap && !tooSoon && !sweepExpected);
+  }
+}

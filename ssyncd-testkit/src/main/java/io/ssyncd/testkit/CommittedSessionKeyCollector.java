@@ -1,0 +1,98 @@
+package io.ssyncd.testkit;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Collects the keys of committed sticky sessions by watching the changes that each member applies.
+ * Tests use the keys to verify that no committed session is lost, unless it expires.
+ *
+ * <p>Call the methods from one thread. Background threads add the keys.
+ */
+public final class CommittedSessionKeyCollector implements AutoCloseable {
+  private final Map<String, Long> firstSeen = new ConcurrentHashMap<>();
+  private final Map<Long, WatchStream> streamsByPid = new HashMap<>();
+
+  /**
+   * Starts collecting the keys of committed sessions from each running daemon, by opening a {@code
+   * watch} stream on its control socket. Daemons that already have a stream are skipped. The
+   * daemons must already accept control connections.
+   */
+  public CommittedSessionKeyCollector startCollectingCommittedKeys(DaemonCluster cluster) {
+    try {
+      for (DaemonMember member : cluster.runningMembers()) {
+        if (!streamsByPid.containsKey(member.daemonProcess().pid())) {
+          streamsByPid.put(
+              member.daemonProcess().pid(),
+              WatchStream.open(member.controlSocket(), firstSeen::putIfAbsent));
+        }
+      }
+      return this;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Returns the number of acknowledged session keys. */
+  public int sessionKeyCount() {
+    return firstSeen.size();
+  }
+
+  /** Returns a copy of the keys that have been acknowledged so far. */
+  public Set<String> sessionKeys() {
+    return Set.copyOf(firstSeen.keySet());
+  }
+
+  /** Returns the number of acknowledged keys that start with the prefix. */
+  public long countKeysWithPrefix(String prefix) {
+    return firstSeen.keySet().stream().filter(key -> key.startsWith(prefix)).count();
+  }
+
+  /**
+   * Returns the {@link System#nanoTime} at which the first key with the prefix was seen, or empty
+   * if there is none.
+   */
+  public OptionalLong firstAckNanoTimeForKeyPrefix(String keyPrefix) {
+    return firstSeen.entrySet().stream()
+        .filter(seen -> seen.getKey().startsWith(keyPrefix))
+        .mapToLong(Map.Entry::getValue)
+        .min();
+  }
+
+  /** Returns the acknowledged keys that are missing from the member's replicated state, sorted. */
+  public Set<String> findKeysMissingOnMember(DaemonMember member, String farm) {
+    Set<String> missing = new TreeSet<>(firstSeen.keySet());
+    try {
+      ControlCall.Reply table =
+          member.sendRequest(
+              ControlCall.newRequest("show")
+                  .put("kind", "http")
+                  .put("scope", farm)
+                  .put("reveal", true));
+      for (JsonNode session : table.items()) {
+        missing.remove(session.path("key").asText());
+      }
+      return missing;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Override
+  public void close() {
+    try {
+      for (WatchStream stream : streamsByPid.values()) {
+        stream.close();
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}
