@@ -159,7 +159,8 @@ class RealMapsTest {
         createMap(
             "clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m; size 1000;");
     for (int i = 0; i < 2_500; i++) {
-      replicateElement(map, i, 0x200, 10L * i);
+      // The gap of a minute keeps the order of the ages, even if this thread pauses.
+      replicateElement(map, i, 0x200, i < 1_000 ? i : 60_000 + i);
     }
     ScopeReport report = write(map);
     assertThat(report.applied()).isEqualTo(1_000);
