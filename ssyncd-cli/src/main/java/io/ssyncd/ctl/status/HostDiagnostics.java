@@ -15,10 +15,7 @@ import java.util.List;
  * commands.
  */
 final class HostDiagnostics {
-  /**
-   * The maximum number of bytes collected from the end of a log file or from the start of a
-   * command's output.
-   */
+  /** The maximum number of bytes collected from the end of a log file or of a command's output. */
   static final int MAX_BYTES = 16 * 1024 * 1024;
 
   private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(20);
@@ -100,7 +97,8 @@ final class HostDiagnostics {
   }
 
   /**
-   * Runs a command and returns its combined standard output and standard error.
+   * Runs a command and returns at most the last {@link #MAX_BYTES} bytes of its combined standard
+   * output and standard error.
    *
    * @throws IOException if the command cannot be started or times out
    */
@@ -109,13 +107,23 @@ final class HostDiagnostics {
             new ProcessLauncher(command).mergeErrorsIntoOutput().readInputFromDevNull().start();
         InputStream in = child.process().getInputStream()) {
       child.killAfter(COMMAND_TIMEOUT);
-      String text = new String(in.readNBytes(MAX_BYTES), StandardCharsets.UTF_8);
+      String text = new String(readLastBytes(in), StandardCharsets.UTF_8);
       if (child.hasKillTimeoutExpired()) {
         throw new IOException(
             command.get(0) + " did not exit within " + COMMAND_TIMEOUT.toSeconds() + " s");
       }
       return text;
     }
+  }
+
+  private static byte[] readLastBytes(InputStream in) throws IOException {
+    byte[] last = in.readNBytes(MAX_BYTES);
+    for (byte[] next = in.readNBytes(MAX_BYTES); next.length > 0; next = in.readNBytes(MAX_BYTES)) {
+      int kept = last.length - next.length;
+      System.arraycopy(last, next.length, last, 0, kept);
+      System.arraycopy(next, 0, last, kept, next.length);
+    }
+    return last;
   }
 
   /** Returns at most the last {@link #MAX_BYTES} bytes of a file, decoded as UTF-8. */
