@@ -107,7 +107,7 @@ final class HostDiagnostics {
             new ProcessLauncher(command).mergeErrorsIntoOutput().readInputFromDevNull().start();
         InputStream in = child.process().getInputStream()) {
       child.killAfter(COMMAND_TIMEOUT);
-      String text = new String(readLastBytes(in), StandardCharsets.UTF_8);
+      String text = decodeCompleteLines(readLastBytes(in));
       if (child.hasKillTimeoutExpired()) {
         throw new IOException(
             command.get(0) + " did not exit within " + COMMAND_TIMEOUT.toSeconds() + " s");
@@ -130,7 +130,16 @@ final class HostDiagnostics {
   static String readTail(Path file) throws IOException {
     try (InputStream in = Files.newInputStream(file)) {
       in.skipNBytes(Math.max(0, Files.size(file) - MAX_BYTES));
-      return new String(in.readNBytes(MAX_BYTES), StandardCharsets.UTF_8);
+      return decodeCompleteLines(in.readNBytes(MAX_BYTES));
     }
+  }
+
+  /**
+   * Decodes the end of a log. If the size limit was reached, the first line is dropped. It may have
+   * lost its beginning, which the redaction needs to recognise confidential text.
+   */
+  private static String decodeCompleteLines(byte[] tail) {
+    String text = new String(tail, StandardCharsets.UTF_8);
+    return tail.length < MAX_BYTES ? text : text.substring(text.indexOf('\n') + 1);
   }
 }
