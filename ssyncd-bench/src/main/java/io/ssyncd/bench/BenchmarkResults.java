@@ -47,12 +47,10 @@ final class BenchmarkResults {
   }
 
   /**
-   * Writes the ratio of the medians of two measurements to a JSON object, rounded to two decimals.
-   * Writes nothing if either measurement is missing.
+   * Divides the median of one measurement by the median of another, and writes the result to the
+   * JSON object, rounded to two decimals. Writes nothing if either measurement is missing.
    *
    * @param ratioName the name of the JSON field to write
-   * @param numeratorMeasurement the name of the measurement whose median is divided
-   * @param denominatorMeasurement the name of the measurement whose median is the divisor
    */
   void writeRatio(
       ObjectNode to, String ratioName, String numeratorMeasurement, String denominatorMeasurement) {

@@ -18,8 +18,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
 /**
- * Measures how long it takes to replicate a 1 GB btrfs dataset from the leader to both followers
- * over TLS, and the effect on session latency. The baseline is two plain pipes from {@code btrfs
+ * Measures how long it takes to copy a 1 GB btrfs dataset from the leader to both followers over
+ * TLS. Also measures the replication latency of sessions during the copy.
+ *
+ * <p>The baseline copies the same data without ssyncd, through two plain pipes from {@code btrfs
  * send} to {@code btrfs receive}. Each copy uses new file systems and daemons, and ends when the
  * receivers have synced to disk.
  */

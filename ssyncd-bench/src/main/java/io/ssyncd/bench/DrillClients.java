@@ -34,7 +34,8 @@ final class DrillClients {
   /**
    * One test client of one Pound service.
    *
-   * @param change the test case, which is a Pound farm together with an edit of its configuration
+   * @param change the client's test case, which consists of a Pound farm and an edit of its
+   *     pound.cfg
    * @param key the session key in the client's requests, or the client's address if the service
    *     tracks sessions by IP address
    */
@@ -82,19 +83,14 @@ final class DrillClients {
   }
 
   /**
-   * Returns how many sessions a Pound farm holds after every client has sent a request.
-   *
-   * @param testCase the test case, which defines the farm and an edit of its configuration
+   * Returns how many sessions the test case's Pound farm holds after every client has sent a
+   * request.
    */
   static int sessionCountAfterAllClientsConnect(FarmChange testCase) {
     return CLIENTS_PER_SERVICE * testCase.before().listeners().get(0).services().size();
   }
 
-  /**
-   * Returns the number of clients that send requests to one Pound farm.
-   *
-   * @param testCase the test case, which defines the farm and an edit of its configuration
-   */
+  /** Returns the number of clients that send requests to the test case's Pound farm. */
   long clientCount(FarmChange testCase) {
     return reached.keySet().stream().filter(client -> client.change().equals(testCase)).count();
   }
@@ -113,12 +109,11 @@ final class DrillClients {
   }
 
   /**
-   * Sends one request from each client of the given test cases. Returns the clients that reached a
-   * different backend although their previous backend still exists.
+   * Sends one request to the balancer from each client of the given test cases. Each test case has
+   * its own Pound farm.
    *
-   * @param balancerAddress the address of the balancer that receives the requests
-   * @param testCases the test cases; each is a Pound farm together with an edit of its
-   *     configuration
+   * @return the clients that reached a different backend although their previous backend still
+   *     exists
    */
   List<ReassignedClient> sendRequestsAndFindReassignedClients(
       String balancerAddress, List<FarmChange> testCases) throws InterruptedException {

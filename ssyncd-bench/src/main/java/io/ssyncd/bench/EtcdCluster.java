@@ -91,9 +91,9 @@ final class EtcdCluster implements AutoCloseable {
   }
 
   /**
-   * Puts new keys on the etcd leader and returns the rate in keys per second.
+   * Writes {@code count} new keys to the etcd leader and returns the rate in keys per second.
    *
-   * @param clients the number of concurrent requests
+   * @param clients the total number of concurrent requests over all connections
    */
   double measurePutRate(SessionKeyGenerator keys, int count, int clients) {
     long start = System.nanoTime();

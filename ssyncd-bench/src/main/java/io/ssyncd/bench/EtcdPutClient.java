@@ -95,10 +95,12 @@ final class EtcdPutClient implements AutoCloseable {
   }
 
   /**
-   * Puts the keys numbered from {@code firstKeyNumber} to {@code endKeyNumberExclusive} (exclusive)
-   * in increments of {@code step}, and waits for all responses.
+   * Writes a range of numbered keys to etcd and waits for all responses.
    *
-   * @throws IOException if etcd rejects a put
+   * @param step the difference between consecutive key numbers, which lets several connections
+   *     share one range
+   * @param maxInFlight the maximum number of requests that await a response
+   * @throws IOException if etcd rejects a put request
    */
   void putKeyRange(
       SessionKeyGenerator keys,

@@ -84,8 +84,10 @@ final class FailoverBenchmark {
   }
 
   /**
-   * Records the outage duration, which is the longest gap between two consecutive client responses.
-   * Gaps that ended before the crash are ignored. Returns the time at which the outage began.
+   * Adds the outage duration to {@code results}. The outage is the longest gap between two
+   * consecutive responses to the clients, ignoring gaps that ended before the crash.
+   *
+   * @return the time of the last response before the outage
    */
   private static Instant recordLongestOutage(
       List<FailoverClients.Response> responses, Instant crashTime, BenchmarkResults results) {

@@ -50,7 +50,7 @@ final class FailoverClients implements AutoCloseable {
    *
    * @param from the network namespace in which the clients run
    * @param at the address to which the clients connect
-   * @param count the number of clients that have a session
+   * @param count the number of clients, each of which already has a sticky session
    * @param timeout the connect and read timeout of each request
    */
   FailoverClients(

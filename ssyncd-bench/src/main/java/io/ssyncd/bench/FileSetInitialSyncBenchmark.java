@@ -25,9 +25,9 @@ final class FileSetInitialSyncBenchmark {
   private static final int RATE = Integer.getInteger("ssyncd.bench.rate", 1_000);
 
   /**
-   * The duration of the warm-up, and also of the baseline run, which measures latency while no
-   * files are replicated. The baseline lasts about as long as the file replication, so that the p99
-   * latencies of the two runs are comparable.
+   * The duration of the warm-up and of the baseline run. The baseline run measures session latency
+   * while no files are replicated. It lasts about as long as the run that replicates the files, so
+   * that their p99 latencies are comparable.
    */
   private static final int SECONDS = 20;
 

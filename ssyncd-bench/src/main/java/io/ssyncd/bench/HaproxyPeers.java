@@ -144,8 +144,8 @@ final class HaproxyPeers implements AutoCloseable {
   }
 
   /**
-   * Sends one connection's share of the requests. The requests are divided among {@code
-   * connectionCount} connections.
+   * Opens one connection and sends its share of the requests. The requests are split into batches,
+   * which are assigned round-robin to {@code connectionCount} connections.
    */
   private void sendOneConnectionsShareOfRequests(
       SessionKeyGenerator keys,

@@ -39,8 +39,8 @@ public class ParserBenchmark {
   private static final int CHUNK_BYTES = 4096;
 
   /**
-   * The base of the generated timestamps: the kernel's tick counter (jiffies) six days after boot,
-   * at 250 Hz.
+   * The value of the kernel's tick counter (jiffies) on which the generated timestamps are based.
+   * It corresponds to an uptime of six days at 250 Hz.
    */
   private static final long JIFFIES = 4_424_667_296L;
 

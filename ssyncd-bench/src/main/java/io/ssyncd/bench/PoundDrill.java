@@ -26,10 +26,15 @@ import org.awaitility.core.ConditionTimeoutException;
 
 /**
  * Checks with real Pound processes that clients keep their backends across configuration changes
- * and failovers. The cluster has two balancers, each in its own namespaces, and a witness, with one
- * farm for each {@link FarmChange}. The drill changes pound.cfg, kills the leader, restarts it and
- * makes it the leader again. After each step, the clients repeat their requests. {@code
- * scripts/pound-drill} runs this class in a private network namespace.
+ * and failovers.
+ *
+ * <p>The cluster has a witness and two balancers. Each balancer runs in its own namespaces and has
+ * one farm for each test case ({@link FarmChange}).
+ *
+ * <p>The drill changes pound.cfg, kills the leader, restarts the killed member and makes it the
+ * leader again. After each step, the clients repeat their requests.
+ *
+ * <p>{@code scripts/pound-drill} runs this class in a private network namespace.
  */
 public final class PoundDrill {
   private static final String WITNESS = "witness";

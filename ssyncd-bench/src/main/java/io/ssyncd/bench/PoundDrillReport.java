@@ -19,9 +19,10 @@ final class PoundDrillReport {
   private final List<Step> steps = new ArrayList<>();
 
   /**
-   * The clients that changed backends after one test step, such as a Pound restart or a failover.
+   * The result of one step of the drill, such as a Pound restart or a failover.
    *
-   * @param testedFarms the farms whose clients sent requests
+   * @param testedFarms the farms whose clients sent requests after the step
+   * @param reassignedClients the clients that reached a different backend than before the step
    */
   private record Step(
       String name, List<FarmChange> testedFarms, List<ReassignedClient> reassignedClients) {
@@ -44,11 +45,10 @@ final class PoundDrillReport {
   }
 
   /**
-   * Adds one test step, such as a Pound restart or a failover, to the report.
+   * Adds the result of one step of the drill, such as a Pound restart or a failover, to the report.
    *
-   * @param stepName the name of the step
-   * @param testCases the farms whose clients sent requests after the step
-   * @param reassignedClients the clients that reached a different backend than before
+   * @param testCases the test cases whose clients sent requests after the step
+   * @param reassignedClients the clients that reached a different backend than before the step
    */
   void addStep(
       String stepName, List<FarmChange> testCases, List<ReassignedClient> reassignedClients) {

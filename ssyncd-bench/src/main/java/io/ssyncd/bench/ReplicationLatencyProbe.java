@@ -12,15 +12,14 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 /**
- * Measures the latency from a new session in the leader's Pound until all members have applied the
- * session. Sessions are created at a steady rate.
+ * Creates sessions in the leader's Pound at a steady rate, and measures how long each session takes
+ * to reach all members.
  *
- * <p>A measurement starts at the time for which the session's creation was scheduled. It ends when
- * this process has received the session on the {@code watch} streams of all three members. The
- * result therefore includes this process's own delays.
+ * <p>A measurement starts when the session is scheduled to be created. It ends when the {@code
+ * watch} streams of all three members have delivered the session to the benchmark process.
  *
- * <p>To expose those delays, the time until the Pound simulator has the session is measured
- * separately.
+ * <p>The result therefore includes delays in the benchmark process itself. To show how large they
+ * are, the probe also measures the time until the session exists in the leader's simulated Pound.
  */
 final class ReplicationLatencyProbe {
   private static final long NANOS_PER_SECOND = 1_000_000_000L;
@@ -29,11 +28,14 @@ final class ReplicationLatencyProbe {
   private final DaemonMember leader;
 
   /**
-   * Latencies measured from the scheduled creation time of each session.
+   * The latencies of one run. Each is measured from the time at which a session was scheduled to be
+   * created.
    *
-   * @param untilInLeaderPound until the leader's Pound had the session
-   * @param untilSeenOnQuorum until the watch streams of a quorum had delivered the session
-   * @param untilSeenOnAllMembers until the watch streams of all members had delivered the session
+   * @param untilInLeaderPound the time until the session existed in the leader's Pound
+   * @param untilSeenOnQuorum the time until a majority of the members had reported the session on
+   *     their watch streams
+   * @param untilSeenOnAllMembers the time until every member had reported the session on its watch
+   *     stream
    */
   record Latencies(
       LatencySamples untilInLeaderPound,
@@ -46,8 +48,10 @@ final class ReplicationLatencyProbe {
   }
 
   /**
-   * Creates sessions at the given rate and returns their latencies. {@code keyPrefix} is the prefix
-   * of the session keys, and must differ for each run.
+   * Creates sessions at the given rate and returns their replication latencies.
+   *
+   * @param keyPrefix the prefix of the session keys; it must differ for each run, so that the
+   *     sessions are new
    */
   Latencies measure(String keyPrefix, int sessionsPerSecond, int seconds) throws IOException {
     return measure(keyPrefix, sessionsPerSecond, seconds, () -> false);

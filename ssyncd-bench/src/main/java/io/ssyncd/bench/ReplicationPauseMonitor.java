@@ -24,8 +24,8 @@ final class ReplicationPauseMonitor implements AutoCloseable {
   private final List<MemberPauseTracker> trackers = new ArrayList<>();
 
   /**
-   * Tracks the last event time and the longest gap, in nanoseconds, of one member's {@code watch}
-   * stream.
+   * Tracks the longest gap between two events in one member's {@code watch} stream. All times are
+   * in nanoseconds.
    */
   private static final class MemberPauseTracker {
     private final AtomicLong last = new AtomicLong(System.nanoTime());
@@ -81,8 +81,8 @@ final class ReplicationPauseMonitor implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    // Stop the Pound simulator from creating sessions. A new "rate" command replaces the running
-    // one, so send a "rate" command that finishes almost at once.
+    // Stop the Pound simulator from creating sessions. Its "rate" command creates sessions and
+    // replaces any running "rate" command, so send one that finishes almost at once.
     pound.runSimulatorCommand("rate 1 1 end");
     pound.runSimulatorCommand("wait");
     for (WatchStream stream : streams) {

@@ -169,9 +169,9 @@ final class SessionScalingBenchmark {
   }
 
   /**
-   * Returns whether at least one follower's Pound holds all replicated sessions. One follower is
-   * enough, because the benchmark killed the other follower's daemon earlier. After such a kill,
-   * Pound may stop sending session events.
+   * Returns whether at least one follower's Pound holds all replicated sessions. The benchmark
+   * cannot require this of both followers, because it killed one follower's daemon earlier. That
+   * follower's Pound may have stopped sending session events since then.
    */
   private static boolean isAnyStandbyInSync(DaemonCluster cluster) {
     return cluster.followers().stream()

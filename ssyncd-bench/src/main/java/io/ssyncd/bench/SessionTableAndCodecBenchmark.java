@@ -83,8 +83,8 @@ public class SessionTableAndCodecBenchmark {
   private final SplittableRandom random = new SplittableRandom(1);
 
   /**
-   * The keys of all records. A key of {@value #IPV4_BYTES} bytes is the address of an xt_recent
-   * entry; the others are session keys.
+   * The keys of all records. Keys that are {@value #IPV4_BYTES} bytes long are the IPv4 addresses
+   * of xt_recent entries. All other keys are session keys.
    */
   private final List<Bytes> keys = new ArrayList<>();
 

@@ -153,8 +153,8 @@ public final class SystemBench {
   }
 
   /**
-   * Builds a cluster whose standbys continuously write sessions to simulated Pounds that are as
-   * slow as real ones.
+   * Builds a cluster whose standbys continuously write the replicated sessions to their simulated
+   * Pounds. The simulators are slowed down to the write speed of a real Pound.
    */
   private static DaemonCluster clusterWithStandbySync(Path directory) {
     return threeMemberSpec(directory).slowDownSessionWritesToMatchRealPound().build();

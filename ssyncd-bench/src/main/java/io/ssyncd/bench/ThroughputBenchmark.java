@@ -41,10 +41,10 @@ final class ThroughputBenchmark {
   /**
    * Creates the benchmark without running it.
    *
-   * @param clusterWithoutStandbySync creates a cluster whose standbys write sessions to Pound only
-   *     when they become the leader
-   * @param clusterWithStandbySync creates a cluster whose standbys write sessions continuously to
-   *     simulated Pounds that are as slow as real ones
+   * @param clusterWithoutStandbySync creates a cluster in which only the leader writes replicated
+   *     sessions to Pound
+   * @param clusterWithStandbySync creates a cluster in which the standbys also write them,
+   *     continuously, to simulated Pounds that are as slow as real ones
    */
   ThroughputBenchmark(
       Function<Path, DaemonCluster> clusterWithoutStandbySync,

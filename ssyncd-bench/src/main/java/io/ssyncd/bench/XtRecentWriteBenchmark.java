@@ -126,9 +126,9 @@ public final class XtRecentWriteBenchmark {
    * rate.
    */
   private WriteThroughput measureKernelWriteRate() throws IOException, InterruptedException {
-    // Sleep so that the timestamps written in this round are clearly later than those of the
-    // previous round. Timestamps are rounded to kernel ticks and compared with a tolerance, so a
-    // small increase would not count as newer.
+    // Sleep so that this round's timestamps count as newer than those of the previous round. A very
+    // small increase would not count, because timestamps are rounded to kernel ticks and compared
+    // with a tolerance.
     TimeUnit.MILLISECONDS.sleep(25);
     cluster = new InMemoryIntake();
     long now = System.currentTimeMillis();

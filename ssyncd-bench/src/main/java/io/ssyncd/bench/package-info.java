@@ -1,50 +1,97 @@
 /**
  * Microbenchmarks and system benchmarks of ssyncd. Start with {@link SystemBench}.
  *
- * <p>The benchmarks assert nothing, except that {@code failover} exits with 1 if a client changed
- * backends. The name of each field in the JSON output ends with its unit. The following fields need
- * an explanation.
+ * <p>The benchmarks enforce no performance limits. However, {@code failover} and {@code upgrade}
+ * exit with 1 if a client changed backends, and {@code upgrade} also does so if a request failed.
  *
- * <p>{@code rates}: {@code sessionsPerSecond} is measured without standby sync, and {@code
- * withStandbysPoundsPerSecond} with it. {@code leaderBytesASession} and {@code
- * followerBytesASession} are the live heap with 600,000 sessions, minus that of an empty member,
- * per session. {@code haproxyPerSecond} creates three stick-table entries per request, and {@code
- * haproxyOneARequestPerSecond} one. {@code etcd64PerSecond} and {@code etcd1024PerSecond} put
- * 60,000 keys with that many concurrent requests. {@code fdatasyncMs} (128 bytes) and {@code
- * loopbackRoundTripMs} describe the machine. Fields that end in {@code GeneratorCores} give the
- * load generator's CPU use. {@code ratios} divides ssyncd's rate by each other product's.
+ * <p>The name of each field in the JSON output ends with its unit. The sections below explain the
+ * less obvious fields of each benchmark.
  *
- * <p>{@code latency}: {@code startS} runs from a cold start until a leader ingests. A latency runs
- * from a session's scheduled creation until the last of three {@code watch} streams delivers it, or
- * the second stream for {@code toMajorityP50Ms}. {@code first15sP50Ms} covers the first 15 s at
- * 1,000 sessions per second, {@code p50Ms} and {@code p99Ms} the next 8 s, and {@code p50MsAt20} 4
- * s at 20 per second. {@code toldLateP99Ms} is the load generator's own delay. {@code
- * killedMemberAgreesS} runs from a killed follower's restart until its index and digest match the
- * others'.
+ * <h2>rates</h2>
  *
- * <p>{@code growth}: {@code sessionsPerSecond} and {@code processorUsASession} (the CPU time of all
- * three daemons) cover the last 50,000 sessions of each size. {@code snapshotS} times a snapshot on
- * all members at 1,000 sessions per second, and {@code longestSilenceMs} is the longest gap in a
- * {@code watch} stream meanwhile. {@code restartS} and {@code freshMemberS} time the catch-up of a
- * follower with and without its data. {@code promotionS} runs from killing the leader until its
- * successor ingests. {@code leaderLiveMb} and {@code followerLiveMb} are the heap after a full
- * collection.
+ * <ul>
+ *   <li>{@code sessionsPerSecond} is measured without standby sync, and {@code
+ *       withStandbysPoundsPerSecond} with it.
+ *   <li>{@code leaderBytesASession} and {@code followerBytesASession} give the heap per session.
+ *       They compare the live heap at 600,000 sessions with that of an empty member.
+ *   <li>{@code haproxyPerSecond} creates three stick-table entries per request, and {@code
+ *       haproxyOneARequestPerSecond} creates one.
+ *   <li>{@code etcd64PerSecond} and {@code etcd1024PerSecond} put 60,000 keys with 64 and 1,024
+ *       concurrent requests.
+ *   <li>{@code fdatasyncMs} (for 128 bytes) and {@code loopbackRoundTripMs} describe the machine.
+ *   <li>Fields that end in {@code GeneratorCores} give the load generator's CPU use.
+ *   <li>{@code ratios} divides ssyncd's rate by the rate of each other product.
+ * </ul>
  *
- * <p>{@code failover}: {@code withoutServiceMs} is the longest gap between two responses. {@code
- * electedMs}, {@code writtenMs} and {@code addressMs} run from the last response until the
- * successor is elected, has written its Pound, and holds the VIP. {@code atAnotherBackend} counts
- * responses from the wrong backend in all rounds.
+ * <h2>latency</h2>
  *
- * <p>{@code data}: {@code pipeS} times plain {@code btrfs send} and {@code receive} of 1,000 files
- * (1 GB), {@code unlimitedS} a dataset with {@code limit = off}, and {@code limitedS} the default
- * limit. In {@code dataLarge}, {@code startS} times {@code data start}, {@code firstCopyS} the
- * first copy to both standbys, {@code changeS} the replication of 100 rewritten files, and {@code
- * handoverS} a handover with 100 unreplicated files. {@code failoverS} runs from killing the leader
- * until the dataset is live, and {@code rejoinS} from that daemon's restart until its replica is
- * current. {@code firstCopyElections} counts elections, each of which restarts the first copy.
+ * <p>A latency runs from a session's scheduled creation until the {@code watch} streams of all
+ * three members have delivered the session.
  *
- * <p>Kernel tables: {@code newClients.sinceRow} excludes the packet's transit time. {@code poll} is
- * the daemon's CPU time over 30 s with 100 idle tables, minus that of a daemon without tables.
+ * <ul>
+ *   <li>{@code startS} runs from a cold start until a leader ingests sessions.
+ *   <li>{@code toMajorityP50Ms} waits for only two of the three streams.
+ *   <li>{@code first15sP50Ms} covers the first 15 s at 1,000 sessions per second.
+ *   <li>{@code p50Ms} and {@code p99Ms} cover the next 8 s.
+ *   <li>{@code p50MsAt20} covers 4 s at 20 sessions per second.
+ *   <li>{@code toldLateP99Ms} is the load generator's own delay.
+ *   <li>{@code killedMemberAgreesS} runs from a killed follower's restart until its index and
+ *       digest match those of the other members.
+ * </ul>
+ *
+ * <h2>growth</h2>
+ *
+ * <ul>
+ *   <li>{@code sessionsPerSecond} and {@code processorUsASession} (the CPU time of all three
+ *       daemons) cover the last 50,000 sessions of each size.
+ *   <li>{@code snapshotS} times a snapshot on all members at 1,000 sessions per second.
+ *   <li>{@code longestSilenceMs} is the longest gap in a {@code watch} stream during that snapshot.
+ *   <li>{@code restartS} times the catch-up of a follower that kept its data, and {@code
+ *       freshMemberS} that of a follower without data.
+ *   <li>{@code promotionS} runs from killing the leader until its successor ingests sessions.
+ *   <li>{@code leaderLiveMb} and {@code followerLiveMb} are the heap after a full garbage
+ *       collection.
+ * </ul>
+ *
+ * <h2>failover</h2>
+ *
+ * <ul>
+ *   <li>{@code withoutServiceMs} is the longest gap between two responses.
+ *   <li>{@code electedMs} runs from the last response before that gap until the successor is
+ *       elected.
+ *   <li>{@code writtenMs} runs from the same response until the successor has written the sessions
+ *       to its Pound.
+ *   <li>{@code addressMs} runs from the same response until the successor holds the VIP.
+ *   <li>{@code atAnotherBackend} counts responses from the wrong backend in all rounds.
+ * </ul>
+ *
+ * <h2>data</h2>
+ *
+ * <ul>
+ *   <li>{@code pipeS} times plain {@code btrfs send} and {@code receive} of 1,000 files (1 GB).
+ *   <li>{@code unlimitedS} times the copy of a dataset with {@code limit = off}, and {@code
+ *       limitedS} with the default limit.
+ * </ul>
+ *
+ * <h2>dataLarge</h2>
+ *
+ * <ul>
+ *   <li>{@code startS} times {@code data start}.
+ *   <li>{@code firstCopyS} times the first copy to both standbys.
+ *   <li>{@code firstCopyElections} counts elections, each of which restarts the first copy.
+ *   <li>{@code changeS} times the replication of 100 rewritten files.
+ *   <li>{@code handoverS} times a handover with 100 unreplicated files.
+ *   <li>{@code failoverS} runs from killing the leader until the dataset is live.
+ *   <li>{@code rejoinS} runs from the killed daemon's restart until its replica is current.
+ * </ul>
+ *
+ * <h2>Kernel tables</h2>
+ *
+ * <ul>
+ *   <li>{@code newClients.sinceRow} excludes the packet's transit time.
+ *   <li>{@code poll} is the daemon's CPU time over 30 s with 100 idle tables, minus that of a
+ *       daemon without tables.
+ * </ul>
  */
 @NullMarked
 package io.ssyncd.bench;

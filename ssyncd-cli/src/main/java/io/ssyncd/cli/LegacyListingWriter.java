@@ -11,8 +11,12 @@ import java.util.function.Consumer;
  * because scripts parse it. The test resources contain captured legacy output.
  *
  * <p>The times of xt_recent entries are milliseconds since 1970, whereas the legacy daemon printed
- * jiffies. Session keys are printed as raw bytes with control characters escaped; a secret key is
- * replaced by an alias. Use one instance for each listing. Not thread-safe.
+ * jiffies.
+ *
+ * <p>Session keys are printed as raw bytes with control characters escaped. A secret key is printed
+ * as {@code hidden-} followed by the alias that the daemon sent in its place.
+ *
+ * <p>Use one instance for each listing. Not thread-safe.
  */
 public final class LegacyListingWriter {
   private final Consumer<byte[]> out;

@@ -82,15 +82,15 @@ public final class ReadinessSummary {
   }
 
   /**
-   * Returns one sentence for each expected impact of a failover, such as "A failover to lb2 would
-   * be delayed ...". An impact counts as expected in two cases:
+   * Returns one sentence for each failover problem that does not count as a fault, such as "A
+   * failover to lb2 would be delayed ...". A problem does not count as a fault in two cases:
    *
    * <ul>
    *   <li>The operator's configuration deliberately causes it.
    *   <li>The member runs an ssyncd release that is too old to report its own readiness.
    * </ul>
    *
-   * <p>The status shows all other impacts as warnings.
+   * <p>The status shows all other failover problems as warnings.
    */
   public static List<String> expectedFailoverImpacts(ClusterView status) {
     List<String> lines = new ArrayList<>();

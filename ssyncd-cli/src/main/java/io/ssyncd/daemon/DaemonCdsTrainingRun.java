@@ -44,9 +44,11 @@ final class DaemonCdsTrainingRun {
   }
 
   /**
-   * Runs the training cluster, and exits with 1 if no member becomes leader.
+   * Runs the two-member cluster so that the JVM loads the daemon's classes. Exits with 1 if no
+   * member becomes leader.
    *
-   * @param args the path of an empty working directory, which the caller must clean up
+   * @param args one argument: the path of an empty working directory, which the caller must clean
+   *     up
    */
   public static void main(String[] args) throws Exception {
     System.exit(

@@ -58,8 +58,8 @@ final class DaemonRunner {
   }
 
   /**
-   * Creates a daemon that does not rename its process to "ssyncd", so that keepalived does not
-   * mistake it for the real daemon.
+   * Creates a daemon for {@link DaemonCdsTrainingRun}. It does not rename its process to "ssyncd",
+   * because keepalived would mistake a process with that name for the real daemon.
    */
   static DaemonRunner createWithoutRenamingProcess(
       Settings settings, FilePermissionMonitor permissionMonitor) {
@@ -144,9 +144,9 @@ final class DaemonRunner {
         }
       }
       // keepalived treats a process named "ssyncd" as proof that the daemon is running, so set that
-      // name only after the member has started. If the name were set earlier, "ssyncd --check"
-      // could count as a running daemon. keepalived could also act on a stale track file from the
-      // previous daemon.
+      // name only after the member has started. Setting it earlier would cause two problems. First,
+      // "ssyncd --check" could count as a running daemon. Second, keepalived could trust the stale
+      // track file that the previous daemon left behind.
       if (setsProcessName) {
         ProcessRenamer.renameCurrentProcess("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
@@ -324,8 +324,8 @@ final class DaemonRunner {
    */
   private void requestStopAndAwaitShutdown(CompletableFuture<Void> stopped) {
     // Block the JVM's exit until the daemon has shut down cleanly, even if "ssyncdctl quit" began
-    // the shutdown. An earlier exit would drop the connection to Pound abruptly. After such a drop,
-    // Pound stops sending session events.
+    // the shutdown. An earlier exit would drop the connection to Pound abruptly, which makes Pound
+    // stop sending session events.
     requestStop();
     stopped.join();
   }

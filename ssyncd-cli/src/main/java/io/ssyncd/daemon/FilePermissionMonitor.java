@@ -107,8 +107,8 @@ final class FilePermissionMonitor implements StatusPart {
    * Returns one warning for each file or directory that an untrusted user can modify. Root and the
    * daemon's user are trusted.
    *
-   * @param pathsOwnedByDaemonUser paths whose owners are trusted too; they identify the daemon's
-   *     user if this process runs as another user
+   * @param pathsOwnedByDaemonUser paths whose owners are taken to be the daemon's user; needed when
+   *     this process runs as another user, as {@code ssyncd --check} may
    */
   private List<Warning> findFilesWritableByOthers(Path... pathsOwnedByDaemonUser) {
     Map<String, List<String>> settingsByProblem = new TreeMap<>();

@@ -49,9 +49,9 @@ final class FreeDiskSpaceWaiter {
    * Returns whether the free disk space is below the restart threshold, which is 25% above the
    * configured minimum.
    *
-   * <p>After the member has stopped with an error, the daemon also calls this method to decide
-   * whether a full disk was the cause. A comparison with the minimum itself would miss that cause
-   * if a little space had been freed since the stop.
+   * <p>The daemon also uses this method to decide whether a full disk caused the member to stop
+   * with an error. It compares with the threshold instead of the minimum, because a little space
+   * may have been freed since the member stopped.
    */
   boolean isFreeSpaceTooLowToRestart() {
     return freeBytes() < restartThresholdBytes;

@@ -294,8 +294,8 @@ public final class Main implements Callable<Integer> {
   private static int reportStartFailure(int exitCode, String reason) {
     logger().error("{}", reason);
     if (DetachedDaemonLauncher.isBackgroundDaemonProcess()) {
-      // This daemon was started in the background by "ssyncd -d". Also write the error to standard
-      // error, so that the waiting parent process can show it to the operator.
+      // "ssyncd -d" started this daemon in the background and is waiting for it. Also write the
+      // error to standard error, so that the waiting process can show it to the operator.
       printError("ssyncd: " + reason);
     }
     return exitCode;

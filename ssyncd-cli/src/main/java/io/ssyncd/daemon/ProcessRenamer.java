@@ -74,8 +74,9 @@ public final class ProcessRenamer {
         Files.delete(executableSymlink);
       }
       Files.createSymbolicLink(executableSymlink, Path.of("/bin/cat"));
-      // Run /bin/cat through the link, so that the child process gets the link's name. cat blocks
-      // reading a pipe from the daemon. When the daemon exits, the pipe closes and cat exits too.
+      // Start a helper process that has the symbolic link's name and lives as long as the daemon.
+      // The helper is /bin/cat, which blocks reading a pipe from the daemon. When the daemon exits,
+      // the pipe closes and cat exits too.
       return new ProcessLauncher(List.of(executableSymlink.toString()))
           .editEnvironment(Map::clear)
           .discardOutput()

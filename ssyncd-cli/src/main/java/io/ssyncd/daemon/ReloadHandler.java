@@ -65,7 +65,8 @@ public final class ReloadHandler implements ControlHandler {
    *
    * @param file the configuration file, or null if the daemon was started without one
    * @param settings the settings at startup
-   * @param settingsListener receives the complete new settings before any component does
+   * @param settingsListener receives the complete new settings on a reload, before they are passed
+   *     to the components registered with {@link #registerComponentForConfigKeys}
    */
   ReloadHandler(@Nullable Path file, Settings settings, Consumer<Settings> settingsListener) {
     this.file = file;

@@ -29,8 +29,9 @@ public record Dataset(
   public static final int MAX_PARTS = 256;
 
   /**
-   * Matches valid dataset names. Dots are forbidden, because ssyncd names its saved copies of a
-   * dataset by appending a dot and a suffix, as in {@code www.lost-7}.
+   * Matches valid dataset names. Dots are forbidden, because ssyncd derives further names by
+   * appending a dot and a suffix. For example, it keeps unreplicated data of {@code www} as {@code
+   * www.lost-7}.
    */
   public static final Pattern NAME_PATTERN = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_-]{0,47}");
 

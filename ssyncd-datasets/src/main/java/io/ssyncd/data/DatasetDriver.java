@@ -47,9 +47,9 @@ public interface DatasetDriver {
   void recoverInterruptedOperations(long epoch) throws IOException;
 
   /**
-   * Returns the ZFS GUID or btrfs UUID of the dataset at the writable location (where applications
-   * use the data), or null if there is none. A dataset that is halfway through a move to or from
-   * that location is reported too.
+   * Returns the ZFS GUID or btrfs UUID of the dataset at the live location (where applications use
+   * the data), or null if there is none. The ID is also returned if a move of the dataset to or
+   * from that location has begun but not finished.
    */
   @Nullable String liveDatasetId() throws IOException;
 
@@ -81,9 +81,10 @@ public interface DatasetDriver {
   long takeSnapshot(GenerationName name, @Nullable GenerationName baseSnapshot) throws IOException;
 
   /**
-   * Makes the writable dataset inaccessible to applications. If the live location holds other data
-   * than the replicated dataset, that data becomes a preserved copy. Fails with {@link
-   * DatasetException.FailureReason#BUSY} if the dataset is in use.
+   * Makes the writable dataset inaccessible to applications. The location that applications use may
+   * hold unrelated data instead of the replicated dataset. Such data is kept for the operator as a
+   * preserved copy. Fails with {@link DatasetException.FailureReason#BUSY} if the dataset is in
+   * use.
    *
    * @param epoch the Raft log index at which the leadership began. It becomes part of the name of
    *     any preserved copy that this call creates.
@@ -148,11 +149,11 @@ public interface DatasetDriver {
   void pullSnapshot(GenerationName name, SnapshotOffer offer, long epoch) throws IOException;
 
   /**
-   * Removes obsolete snapshots from replication without losing data.
+   * Destroys obsolete snapshots if no data would be lost.
    *
-   * <p>An obsolete snapshot is destroyed only if a later snapshot supersedes it, or if {@link
-   * #takeSnapshot} has just found that it contains no changes. Otherwise it becomes a preserved
-   * copy, which stays until an operator drops it.
+   * <p>That is the case if a later snapshot supersedes the obsolete one, or if {@link
+   * #takeSnapshot} has just found that it contains no changes. Any other obsolete snapshot becomes
+   * a preserved copy, which is not replicated and stays until an operator drops it.
    *
    * <p>A snapshot on which a preserved copy depends is never destroyed.
    *

@@ -239,8 +239,8 @@ public final class FileSetContentValidator {
   }
 
   /**
-   * Returns whether the text's UTF-8 encoding exceeds the limit. Short text is not encoded, because
-   * a char takes at most three bytes.
+   * Returns whether the text's UTF-8 encoding is longer than {@code maxBytes}. A char needs at most
+   * three bytes, so text of up to a third of that length passes without being encoded.
    */
   private static boolean exceedsUtf8Length(String text, int maxBytes) {
     return 3 * text.length() > maxBytes && Bytes.utf8(text).length() > maxBytes;

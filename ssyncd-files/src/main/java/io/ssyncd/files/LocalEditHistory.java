@@ -9,8 +9,8 @@ import java.util.Set;
 
 /**
  * Remembers the contents that each locally edited path has had since the installed (base) version.
- * If an incoming version has one of these contents, the local file is a later stage of the same
- * edit rather than a conflict.
+ * If an incoming version has one of these contents, the user has merely continued editing the file
+ * since then. The local file is then kept, and does not count as a conflict.
  *
  * <p>The history is only a hint, and exists only in memory. If it is lost, such a file is saved as
  * a conflict copy and reported. Not thread-safe.
@@ -58,9 +58,9 @@ public final class LocalEditHistory {
   }
 
   /**
-   * Removes the installed version's content, and all older contents, from a path's edit history. If
-   * a later version restores one of those contents, it then counts as a new change and not as an
-   * earlier state of the local edit.
+   * Drops the oldest entries of a path's edit history, up to and including the one that equals the
+   * installed version. If a later version reverts the file to a dropped entry, the revert then
+   * counts as a new change. It would otherwise be mistaken for an earlier state of the local edit.
    */
   private static void trimHistoryThroughInstalledContent(
       Map<String, TreeEntry> installedEntries, String path, List<TreeEntry> observedEntries) {

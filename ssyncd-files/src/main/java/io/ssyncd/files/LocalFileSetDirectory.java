@@ -46,10 +46,12 @@ public interface LocalFileSetDirectory extends AutoCloseable {
   long fileEventQueueOverflowCount();
 
   /**
-   * Returns whether the files in the last scan may be published, because they have not changed for
-   * the configured {@code settle} time. Changes to the paths in {@link
-   * #pathsWithheldFromPublishing} do not count. A due scan does not imply that this method returns
-   * true, because scans also run periodically.
+   * Returns whether the files in the last scan have stayed unchanged for the configured {@code
+   * settle} time, and may therefore be published. Changes to the paths in {@link
+   * #pathsWithheldFromPublishing} do not count.
+   *
+   * <p>The result can be false even if {@link #isScanDue} returned true, because periodic scans are
+   * also due while files are changing.
    */
   boolean isUnchangedForSettleTime();
 
@@ -62,9 +64,9 @@ public interface LocalFileSetDirectory extends AutoCloseable {
   }
 
   /**
-   * Returns the locally changed paths that were left out of the most recently prepared version,
-   * such as files that were still being written. See {@link #storeAndCheckFilesToPublish(Manifest,
-   * boolean)}.
+   * Returns the locally changed paths that the last call of {@link
+   * #storeAndCheckFilesToPublish(Manifest, boolean)} left out of the new version, such as files
+   * that were still being written.
    */
   default List<UnpublishablePath> pathsOmittedFromLastPublish() {
     return List.of();
@@ -77,12 +79,13 @@ public interface LocalFileSetDirectory extends AutoCloseable {
   Manifest scan(ScanDepth depth) throws IOException, FileSetRefusedException;
 
   /**
-   * Prepares the live directory for publishing: stores its contents as blobs and runs the check
+   * Stores the files of the file set's directory as blobs, and validates them with the check
    * command.
    *
-   * @param previousVersion the previous version; the directory is refused if more than half of its
-   *     files are missing
-   * @param allowMassDeletion whether to skip that safety check
+   * @param previousVersion the previous version; the directory is rejected if more than half of
+   *     that version's files are missing
+   * @param allowMassDeletion whether to accept the directory however many files are missing
+   * @return the file list of the version to publish
    */
   Manifest storeAndCheckFilesToPublish(Manifest previousVersion, boolean allowMassDeletion)
       throws IOException, FileSetRefusedException;
@@ -98,7 +101,8 @@ public interface LocalFileSetDirectory extends AutoCloseable {
   }
 
   /**
-   * Prepares another directory for publishing, as if it were the live directory.
+   * Works like {@link #storeAndCheckFilesToPublish(Manifest, boolean)}, but reads the files from
+   * {@code sourceDirectory} instead of the file set's own directory.
    *
    * @param sourceDirectory an absolute path
    */
@@ -134,13 +138,15 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    * Installs a staged version in the directory that the service uses. Local edits that would be
    * overwritten are first saved as conflict copies, see {@link #listOverwrittenLocalEdits}.
    *
-   * <p>Local edits that do not conflict with the version are kept if {@code cause} allows it. They
-   * are never kept on the first installation, or if the directory has lost most of its files.
+   * <p>All local edits are overwritten on the first installation, or if the directory has lost most
+   * of its files. Otherwise {@code cause} decides whether the edits that do not conflict with the
+   * version are kept.
    *
-   * @param cause the reason for the installation
+   * @param cause the reason for the installation; see {@link
+   *     OverwrittenLocalEdit.Cause#mergesNonConflictingLocalEdits}
    * @param backUpReplacedVersion whether to also save the replaced version's files as conflict
-   *     copies. This is needed if this member published that version and its rollout never
-   *     completed
+   *     copies. This is needed if this member published the replaced version and its rollout never
+   *     completed.
    * @return whether a conflict copy was saved
    */
   boolean installVersion(
@@ -148,9 +154,10 @@ public interface LocalFileSetDirectory extends AutoCloseable {
       throws IOException;
 
   /**
-   * Backs up the files that a rolled-back version had changed, so that those edits are not lost.
-   * The backups are created from the blob store and listed in {@link #listOverwrittenLocalEdits}. A
-   * change is skipped if the directory still contains it, or if it already has a backup.
+   * Saves the files that a rolled-back version had changed as conflict copies, so that those edits
+   * are not lost. The copies are created from the blob store and listed in {@link
+   * #listOverwrittenLocalEdits}. A change is skipped if the directory still contains it, or if it
+   * already has a conflict copy.
    *
    * @param manifestBeforeChanges the version on which {@code rolledBack} was based
    */
@@ -170,10 +177,10 @@ public interface LocalFileSetDirectory extends AutoCloseable {
 
   /**
    * Tries to complete an interrupted installation of a version. If the attempt fails, {@link
-   * #installedVersion} keeps returning 0 (no version), whereas this method returns the version that
-   * was installed before the interruption.
+   * #installedVersion} keeps returning 0 (no version).
    *
-   * @return the number of the last version that was completely installed, or 0 for none
+   * @return the number of the last version that was completely installed, or 0 for none. After a
+   *     failed attempt, this is the version from before the interruption.
    */
   long resumeInstallAndGetLastCompleteVersion() throws IOException;
 
@@ -187,8 +194,9 @@ public interface LocalFileSetDirectory extends AutoCloseable {
   List<OverwrittenLocalEdit> listOverwrittenLocalEdits() throws IOException;
 
   /**
-   * Deletes each conflict copy (backup of an overwritten local edit) whose content {@code version}
-   * has at the same path. That version must have been rolled out successfully.
+   * Deletes the conflict copies (backups of overwritten local edits) that {@code version} makes
+   * redundant. A copy is redundant if that version has the same content at the same path. The
+   * version must have been rolled out successfully.
    *
    * <p>A copy is kept if the user made the edit while a version newer than {@code version} was
    * installed. Such an edit may be a deliberate return to the older content.
@@ -229,17 +237,17 @@ public interface LocalFileSetDirectory extends AutoCloseable {
   long installedVersion();
 
   /**
-   * Returns the directories that hold backups of overwritten local edits, newest first. There is
-   * one directory for each version that overwrote edits.
+   * Returns the directories that hold conflict copies (backups of overwritten local edits), newest
+   * first. There is one directory for each version that overwrote edits.
    *
-   * <p>The number of directories is limited to the number of retained versions. A directory is not
-   * deleted while {@link #listOverwrittenLocalEdits} lists one of its backups.
+   * <p>Old directories are deleted when there are more directories than retained versions. However,
+   * a directory is kept while {@link #listOverwrittenLocalEdits} lists one of its copies.
    */
   List<Path> conflictDirectories();
 
   /**
-   * Stops watching the directory. An unfinished installation is completed the next time the tree is
-   * opened.
+   * Stops watching the directory. An unfinished installation is completed the next time the
+   * directory is opened.
    */
   @Override
   void close();

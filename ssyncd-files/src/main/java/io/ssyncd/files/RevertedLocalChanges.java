@@ -58,10 +58,10 @@ public final class RevertedLocalChanges {
     boolean lostOwner = !afterLocalEdit.owner().equals(afterInstall.owner());
     boolean lostGroup = !afterLocalEdit.group().equals(afterInstall.group());
     if (beforeLocalEdit == null || beforeLocalEdit.type() != afterLocalEdit.type()) {
-      // A user created this path locally. It counts as reverted if the installation kept its
-      // content but changed its owner, group or mode. If the content was replaced, the conflict
-      // copy already preserves those attributes. Permissions removed from group or others do not
-      // count, because the three-way merge removes them deliberately.
+      // A user created this path locally. Report it if the installation kept its content but
+      // changed its owner, group or mode. Replaced content needs no report, because its conflict
+      // copy keeps the owner, group and mode. Ignore permissions that were removed from group or
+      // others, because the three-way merge removes them deliberately.
       return ThreeWayMerge.hasSameContent(afterLocalEdit, afterInstall)
           && (lostOwner || lostGroup || (lostBits & (OWNER_BITS | afterInstall.mode())) != 0);
     }

@@ -87,9 +87,9 @@ public final class ThreeWayMerge {
       return content;
     }
     if (base == null || base.type() != content.type()) {
-      // Both sides created this path. If their contents are equal, use the incoming mode, minus any
-      // group and other permissions that the local file lacks. If their contents differ, the side
-      // that supplies the content also supplies the mode.
+      // This path was created both locally and in the incoming version. If the contents are equal,
+      // use the incoming mode, but grant group and others only the permissions that the local file
+      // also grants. If the contents differ, use the mode of the file whose content is kept.
       return hasSameContent(local, incoming)
           ? withOwnerAndModeOf(content, incoming, GROUP_AND_OTHERS & ~local.mode())
           : content;

@@ -162,8 +162,8 @@ public final class BatchBuilder {
   }
 
   /**
-   * Encodes the added mutations, which must all be puts, as one part of a backup restore. The
-   * result is no larger than that of {@link #encode}.
+   * Encodes the added mutations, which must all be puts, as one part of a backup restore. The entry
+   * stays within this builder's size limit.
    *
    * @param request the ID of the restore
    * @param number the part's consecutive number, starting at 1
@@ -206,12 +206,12 @@ public final class BatchBuilder {
   }
 
   /**
-   * Allocates a buffer for the complete log entry, and writes the leading fields up to and
-   * including the entry type.
+   * Allocates a buffer for the complete log entry. Writes the format version, any format extensions
+   * and the entry type into the buffer.
    */
   private ByteBuffer allocateEntryBufferWithHeader(int type, int headerBytes) {
-    // EntryCodec.allocateEntry expects the length without the two bytes for the format version and
-    // entry type. The header size includes those bytes, so subtract them.
+    // Subtract the two bytes for the format version and the entry type. They are part of
+    // headerBytes, and EntryCodec adds them again.
     int length = headerBytes - 2 + scopes.position() + mutations.position();
     return EntryCodec.allocateEntryBufferWithHeader(forms, type, length);
   }

@@ -15,13 +15,13 @@ import org.jspecify.annotations.Nullable;
  */
 public sealed interface Entry {
   /**
-   * The first entry that a new leader proposes, which starts an epoch: the period in which only
-   * this leader may commit records. The entry's log index is the epoch's number, and batches from
+   * The first entry that a new leader proposes. It starts an epoch, which is the period in which
+   * only this leader may commit records. The entry's log index is the epoch's number. Batches from
    * older epochs are ignored from then on.
    *
    * @param ingester the name of the new leader
-   * @param request a unique ID, by which the proposer distinguishes this entry from an earlier
-   *     attempt that committed late
+   * @param request a unique ID for this proposal. An earlier attempt may still be committed late,
+   *     and the ID lets the leader tell the two apart
    */
   record Open(String ingester, UUID request) implements Entry {}
 
@@ -101,13 +101,14 @@ public sealed interface Entry {
 
     /**
      * Completes a backup restore. If all parts of the backup have arrived in preceding {@link Part}
-     * entries, their records replace the replicated state. The leader must then propose a new
-     * {@link Open} entry, and write the records to its proxy and kernel before it replicates local
-     * changes again.
+     * entries, the backup's records replace the replicated state.
+     *
+     * <p>The leader must then propose a new {@link Open} entry and write the restored records to
+     * its proxy and kernel. Only then may it replicate local changes again.
      *
      * @param parts the expected number of parts
-     * @param records the expected total number of records
-     * @param digest the expected checksum of those records
+     * @param records the expected number of records in all parts
+     * @param digest the expected checksum of the backup's records
      */
     record End(int parts, long records, long digest) implements RestoreStep {}
 
@@ -155,8 +156,8 @@ public sealed interface Entry {
   /** An operation that an operator can request through a {@link Command} entry. */
   sealed interface Operation {
     /**
-     * Enables replication of a feed (a load-balanced service, or a group of xt_recent tables or
-     * nftables maps) on the current leader and all later ones.
+     * Enables replication of a feed, which is one farm, all xt_recent tables or all nftables maps.
+     * Replication stays enabled when the leader changes.
      */
     record StartFeed(Feed feed) implements Operation {}
 

@@ -74,8 +74,9 @@ public final class EntryCodec {
   public static final int FIRST_SERVICE = 128;
 
   /**
-   * The maximum size of an encoded entry. It must stay below the log storage's limit of 160 KiB per
-   * entry. Each log reader allocates a buffer of twice that limit.
+   * The maximum size in bytes of an encoded entry. It must stay below the log storage's limit of
+   * 160 KiB per entry. A higher storage limit would cost memory, because each log reader allocates
+   * a buffer of twice the limit.
    */
   public static final int MAX_ENTRY_BYTES = 128 * 1024;
 
@@ -303,8 +304,10 @@ public final class EntryCodec {
   }
 
   /**
-   * Allocates an entry's buffer and writes the header up to the entry type, leaving {@code length}
-   * bytes for the body.
+   * Allocates a buffer for a log entry, and writes the format version, any format extensions and
+   * the entry type.
+   *
+   * @param length the number of bytes to reserve after the entry type
    */
   static ByteBuffer allocateEntryBufferWithHeader(
       Set<Integer> formatExtensions, int type, int length) {
@@ -320,8 +323,8 @@ public final class EntryCodec {
   }
 
   /**
-   * Returns how many bytes a log entry's header needs to list the given number of format
-   * extensions. A format extension is an optional feature that a member needs to apply the entry.
+   * Returns the size in bytes of the list of format extensions in a log entry's header. A member
+   * must support every listed extension to apply the entry. An empty list is omitted.
    */
   static int formatExtensionListSize(int extensionCount) {
     return extensionCount == 0 ? 0 : 1 + extensionCount;

@@ -73,11 +73,11 @@ final class LogEntryDecoder {
   }
 
   /**
-   * Reads the header's list of format extensions, which a member must support to apply this log
-   * entry.
+   * Reads the list of format extensions (forms) from the log entry's header. A member must support
+   * all of them to apply the entry.
    *
-   * @throws UnsupportedEntryException if the list names an unknown record kind. Skipping such an
-   *     entry would make this member diverge from the others
+   * @throws UnsupportedEntryException if the list names an unknown record kind. The caller must not
+   *     skip the entry, because this member would then diverge from the others
    */
   private Set<Integer> readRequiredFormatExtensions() throws MalformedEntryException {
     int count = reader.readU8("number of forms");
@@ -103,8 +103,9 @@ final class LogEntryDecoder {
   }
 
   /**
-   * Reads a record kind, such as Pound session or xt_recent entry. A kind that older ssyncd
-   * releases do not know is valid only if the log entry's header declares it.
+   * Reads a record kind, such as Pound session or xt_recent entry. If older ssyncd releases do not
+   * know the kind, the log entry's header must list it as a format extension. Otherwise the entry
+   * is malformed.
    */
   private Kind readKind() throws MalformedEntryException {
     Kind kind = Kind.ofCode(reader.readU8("kind"));

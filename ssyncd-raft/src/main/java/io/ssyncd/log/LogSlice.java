@@ -5,10 +5,10 @@ import java.util.List;
 /**
  * A range of committed log entries, without Raft's internal entries.
  *
- * @param begin the first index of the range; it exceeds the previous slice's {@code next} if the
- *     log was compacted in between
- * @param next the index at which the next slice begins
- * @param end whether the slice reaches the current commit index
+ * @param begin the first log index of this slice. It equals the index at which the previous slice
+ *     said to continue, or is higher if compaction has deleted entries since then
+ * @param next the log index at which to continue reading
+ * @param end whether this slice reaches the current commit index
  * @param entries the entries in log order
  */
 public record LogSlice(long begin, long next, boolean end, List<LoggedEntry> entries) {

@@ -10,8 +10,9 @@ public enum Outcome {
   /** The entry had already been applied, so it was ignored. */
   DUPLICATE(2),
   /**
-   * The batch of record changes was ignored, because a newer leadership period (epoch) has begun or
-   * its proposer is not the leader of the current one.
+   * The batch of record changes was ignored, because it does not belong to the current epoch
+   * (leadership period). Either a newer epoch has begun, or the proposer is not the leader that
+   * started the current epoch.
    */
   STALE_EPOCH(3),
   /**
@@ -22,9 +23,9 @@ public enum Outcome {
   /** The entry was ignored because it could not be decoded. */
   MALFORMED(5),
   /**
-   * The entry was ignored because the replicated state changed after the entry was prepared, as
-   * when two members publish a file set at once. The main state machine, which holds the sessions,
-   * never returns this outcome.
+   * The entry was ignored because the replicated state changed after the entry was prepared. For
+   * example, two members published the same file set at once. The state machine that holds the
+   * sessions never returns this outcome.
    */
   CONFLICT(6);
 

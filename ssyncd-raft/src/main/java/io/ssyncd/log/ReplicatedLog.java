@@ -63,8 +63,10 @@ public interface ReplicatedLog extends AutoCloseable {
   CompletableFuture<Void> snapshot();
 
   /**
-   * Returns the size in bytes of one Raft log segment file. Log compaction deletes only whole
-   * segments. To erase an entry from disk, commit this many bytes after it and then call {@link
+   * Returns the size in bytes of one Raft log segment file.
+   *
+   * <p>Callers need this size to erase an entry from disk, because log compaction deletes only
+   * complete segments. Commit at least one segment's worth of further entries, and then call {@link
    * #snapshot}.
    */
   default long fileBytes() {
@@ -189,11 +191,11 @@ public interface ReplicatedLog extends AutoCloseable {
   int MAX_NOTICE_BYTES = 8 * 1024;
 
   /**
-   * Sets the ranking of successors for automatic leadership transfers, which happen when the leader
-   * is closed, is removed or runs out of disk space. Witnesses always rank last.
+   * Sets the ranking of successors for automatic leadership transfers. Such a transfer happens when
+   * the leader is closed, is removed or runs out of disk space. Witnesses always rank last.
    *
-   * @param ranking orders the preferred member as the greater one; runs on the log's threads and
-   *     must not block
+   * @param ranking compares two members; the greater one is the preferred successor. It runs on the
+   *     log's threads and must not block
    */
   void preferHeirs(Comparator<LogMember> ranking);
 

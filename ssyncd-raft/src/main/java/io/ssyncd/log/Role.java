@@ -3,7 +3,8 @@ package io.ssyncd.log;
 /** A member's current Raft role. */
 public enum Role {
   /**
-   * The member orders all proposals. Each term has at most one leader (Raft paper, section 5.2).
+   * The member appends all proposals to the log and replicates them to the followers. Each term has
+   * at most one leader (Raft paper, section 5.2).
    */
   LEADER,
   /** The member replicates the leader's entries. */

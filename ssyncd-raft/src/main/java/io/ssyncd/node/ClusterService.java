@@ -29,15 +29,16 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
   void start(ClusterLink link);
 
   /**
-   * Called when this member has become the leader and has applied all earlier log entries. The work
-   * that this method starts runs while the node restores the replicated sessions to the local proxy
-   * and kernel.
+   * Called when this member has become the leader and has applied all earlier log entries. Work
+   * that this method starts runs in parallel with the writing of the replicated records to the
+   * local proxy and kernel.
    *
-   * <p>The node raises its VRRP priority to take the VIP only after the returned stage has
+   * <p>The member raises its VRRP priority to take the VIP only after the returned stage has
    * completed, or the configured promotion deadline has passed.
    *
    * @param epoch the log index of this member's first entry as leader
-   * @param fence a check that passes only until this member loses that leadership
+   * @param fence a check that fails once this member has lost the leadership that began at {@code
+   *     epoch}
    */
   CompletionStage<Void> promoted(long epoch, WriteOrder.Fence fence);
 
@@ -52,9 +53,10 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
 
   /**
    * Reports whether this member could take over each resource of the service, such as {@code
-   * dataset www}. A resource has the same name on all members. The node calls this about ten times
-   * a second on its own thread, so it must not block. By default, each entry of {@link #lacks} is
-   * reported as unavailable.
+   * dataset www}. A resource has the same name on all members. The default implementation reports
+   * each resource that {@link #lacks} returns as unavailable.
+   *
+   * <p>The node's thread calls this method about ten times a second, so it must not block.
    */
   default Map<String, Readiness> readiness() {
     Map<String, Readiness> subjects = new TreeMap<>();

@@ -27,9 +27,9 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   SessionSink sink();
 
   /**
-   * Returns a digest of the local configuration that determines which sessions can be written, or
-   * empty if there is none. Members compare the first 64 characters to detect configuration
-   * differences. Never blocks.
+   * Returns a digest of the local configuration that determines which sessions can be written.
+   * Returns empty if this endpoint has no such configuration. Members compare the first 64
+   * characters of their digests to detect configuration differences. Never blocks.
    */
   default Optional<String> configurationDigest() {
     return Optional.empty();
@@ -141,19 +141,19 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Checks whether the local proxy or kernel would reject any of the replicated records, and
-   * updates the warning that {@link #unprepared} returns. Called periodically. Never blocks.
+   * Checks whether the local proxy or kernel would reject any of the replicated records. The result
+   * is available as a warning from {@link #unprepared}. Called periodically. Never blocks.
    *
    * @param table the replicated records
    */
   default void compare(TableView table) {}
 
   /**
-   * Returns which backends and other parts of the local proxy an operator has enabled or disabled,
-   * in an encoding that only endpoints interpret. The result is sent to the other members, so that
-   * the next leader can enable and disable the same parts. Never blocks.
+   * Returns the enabled or disabled state that an operator has set for parts of the local proxy,
+   * such as backends. Only endpoints interpret the encoding. The result is sent to the other
+   * members, so that the next leader can apply the same state to its proxy. Never blocks.
    *
-   * @return empty if this information is unknown
+   * @return empty if the state is unknown
    */
   default Optional<Bytes> maintenance() {
     return Optional.empty();

@@ -89,8 +89,8 @@ public interface EndpointFactory {
    * Returns the display fields of the group to which a record belongs, such as a session's Pound
    * service. Commands count records per group, and sort the counts by these fields.
    *
-   * <p>This is the fallback for when {@link HostRecords#part} cannot find the group in this host's
-   * configuration. It uses only the replicated key.
+   * <p>This method uses only the replicated key. It is called when {@link HostRecords#part} cannot
+   * find the group in this host's configuration.
    */
   default Fields partOf(SessionKey key) {
     return Fields.NONE;

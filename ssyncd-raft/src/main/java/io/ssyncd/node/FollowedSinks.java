@@ -6,11 +6,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The status of standby sync, by which a follower continuously writes replicated records to its own
- * proxy and kernel (the sinks).
+ * proxy and kernel.
  *
  * @param cpuShare the fraction of one CPU core that the writes used in the last minute
  * @param cpuBound the configured limit for that fraction
- * @param sinks the status of each sink; empty while this member is the leader
+ * @param sinks the status of the writes to each farm, or group of tables or maps; empty while this
+ *     member is the leader
  */
 public record FollowedSinks(double cpuShare, double cpuBound, List<Sink> sinks) {
   public FollowedSinks {

@@ -138,9 +138,9 @@ public final class HostClock {
    * median of all members' clocks. The result is rounded to whole seconds, and is zero while the
    * clocks agree within {@link #LEAST_JUMP}.
    *
-   * <p>If no other member's clock is known, the result is zero unless this host's clock was stepped
-   * back. The clock then counts as behind by the size of that step, so the result is negative; see
-   * {@link #behindMillis}.
+   * <p>If no other member's clock is known, only backward steps of this host's clock count. The
+   * result is then the negative of their total size (see {@link #behindMillis}), or zero without
+   * such steps.
    */
   public synchronized long aheadOfClusterTimeMillis() {
     long unused = millis();
@@ -177,9 +177,9 @@ public final class HostClock {
         peerClockOffsetsMs.isEmpty()
             ? -netBackwardClockStepMs()
             : wallMinusMonotonicMs - medianWallClockOffsetOfMembersMs();
-    // Update the offset between this host's clock and cluster time. An offset close to zero counts
-    // as zero, and a small change of the offset is ignored, so that measurement jitter does not
-    // shift record timestamps.
+    // Update the offset between this host's clock and the cluster time. Treat an offset close to
+    // zero as zero, and ignore small changes. Otherwise measurement jitter would shift record
+    // timestamps.
     if (Math.abs(measured) < LEAST_JUMP.toMillis() / 2) {
       errorMs = 0;
     } else if (Math.abs(measured - errorMs) >= LEAST_JUMP.toMillis()) {
@@ -253,7 +253,7 @@ public final class HostClock {
    * started. Callers add this value to new timestamps, so that timestamps never go backwards.
    *
    * <p>Returns zero if the steps add up to a forward move. Also returns zero if they add up to more
-   * than a day backwards, because the clock is then assumed to have been wrong before.
+   * than a day backwards, because such a large step is assumed to correct a wrong clock.
    */
   public synchronized long behindMillis() {
     long unused = millis();

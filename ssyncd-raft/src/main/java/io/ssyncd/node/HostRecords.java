@@ -36,21 +36,21 @@ public interface HostRecords {
   }
 
   /**
-   * Converts a key from the local proxy or kernel into the form that the cluster replicates. This
-   * is the reverse of {@link #here(SessionKey)}. Returns empty if the key is unknown locally or
-   * needs no conversion.
+   * Translates a key from the local proxy or kernel into the form that the cluster replicates. This
+   * is the reverse of {@link #here(SessionKey)}. Returns empty if this host knows no translation
+   * for the key, or the key needs none.
    *
    * <p>For example, Pound identifies a service by its position in the configuration file. This
-   * method replaces the position with an identifier that is independent of the order of the
-   * services, provided that all members support such identifiers.
+   * method replaces the position with a label, which does not depend on the order of the services.
+   * It does so only if all members support labels.
    */
   default Optional<SessionKey> kept(SessionKey local) {
     return Optional.empty();
   }
 
   /**
-   * Converts a record from the local proxy or kernel into the form that the cluster replicates.
-   * Returns empty if the record is unknown locally or needs no translation.
+   * Translates a record from the local proxy or kernel into the form that the cluster replicates.
+   * Returns empty if this host knows no translation for the record, or the record needs none.
    */
   default Optional<SessionRecord> kept(SessionRecord local) {
     return Optional.empty();
@@ -74,13 +74,13 @@ public interface HostRecords {
   }
 
   /**
-   * Returns the duplicate of a session that the replicated state holds under the session's other
-   * key format, or null if there is none. After an upgrade, one session can temporarily be stored
-   * under two keys. The old key identifies the Pound service by its position in the configuration
-   * file, and the new key by a position-independent label.
+   * Looks up a session in the replicated state under its other key format. After an upgrade, one
+   * session can temporarily be stored under two keys. The old key identifies the Pound service by
+   * its position in the configuration file, and the new key by a position-independent label.
    *
    * @param key the session's key in either format
    * @param table the replicated state to search
+   * @return the session that is stored under the other key, or null if there is none
    */
   default @Nullable SessionRecord other(SessionKey key, TableView table) {
     SessionKey local = here(key).orElse(key);

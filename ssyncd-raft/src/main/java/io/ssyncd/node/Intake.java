@@ -30,8 +30,9 @@ public interface Intake {
   }
 
   /**
-   * Reports that the local proxy was restarted and has lost its sessions. The node then stops the
-   * source, writes the replicated records to the new process, and restarts the source.
+   * Reports that the local proxy was restarted and has lost its sessions. The node then stops
+   * reading changes from the proxy, writes the replicated records to the new proxy process, and
+   * resumes reading.
    */
   void replaced();
 }

@@ -7,17 +7,16 @@ import org.jspecify.annotations.Nullable;
  * A leader change as this member observed it. Times are accurate to a fifth of the election
  * timeout, plus half a second for events on other members.
  *
- * <p>{@code verifiedMs} and {@code ingestingMs} are measured from {@code at}. Each is null if its
- * event has not happened or was not observed.
- *
  * @param term the new leader's term
  * @param from the previous leader, or null if unknown
  * @param to the new leader
  * @param at when this member learned of the change
  * @param leaderlessMs how long no leader was known, after the previous leader's failure was
  *     detected
- * @param verifiedMs the time until the new leader had written all records to its proxy and kernel
- * @param ingestingMs the time until the new leader started to replicate local changes
+ * @param verifiedMs the time from {@code at} until the new leader had written all records to its
+ *     proxy and kernel; null if that has not happened or was not observed
+ * @param ingestingMs the time from {@code at} until the new leader started to replicate local
+ *     changes; null if that has not happened or was not observed
  */
 public record LeaderChange(
     long term,

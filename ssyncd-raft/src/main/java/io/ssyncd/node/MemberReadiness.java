@@ -26,8 +26,8 @@ import java.util.stream.Collectors;
 public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean reported) {
 
   /**
-   * The name of the readiness check, in {@link #subjects}, that reports whether keepalived would
-   * assign the VIP to this member after a failover.
+   * The key in {@link #subjects} that reports whether keepalived would assign the VIP to this
+   * member after a failover.
    */
   public static final String VIP = "vip";
 

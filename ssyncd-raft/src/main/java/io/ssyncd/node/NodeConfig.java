@@ -133,8 +133,8 @@ public record NodeConfig(
   public record Materialise(
       Set<Kind> kinds, Map<Feed, Boolean> exceptions, Map<Kind, Duration> pauses, int cpuPercent) {
     /**
-     * The setting with which a member writes replicated records to its proxy and kernel only when
-     * it becomes the leader, and never as a follower.
+     * The settings that disable standby sync. A member then writes replicated records to its proxy
+     * and kernel only when it becomes the leader.
      */
     public static final Materialise ON_PROMOTION =
         new Materialise(Set.of(), Map.of(), Map.of(), 10);
@@ -175,8 +175,8 @@ public record NodeConfig(
     }
 
     /**
-     * Returns the minimum time that a follower waits between two writes of replicated records to
-     * the same farm, or group of tables or maps, of the given record kind. The default is one
+     * Returns the minimum interval between two standby sync writes for the given record kind. The
+     * interval applies separately to each farm, or group of tables or maps. The default is one
      * second.
      */
     public Duration pause(Kind kind) {

@@ -1,9 +1,9 @@
 package io.ssyncd.node;
 
 /**
- * The states through which a member passes, in order, as it goes from follower to a leader that
- * serves clients, and then steps down. The ordinals are exported as a metric, and the names appear
- * in {@code status -o json}, so both must stay stable.
+ * The stages of a member's promotion and step-down, in order. A member starts as a follower,
+ * becomes a leader that serves clients, and finally steps down. The ordinals are exported as a
+ * metric, and the names appear in {@code status -o json}, so both must stay stable.
  */
 public enum NodeState {
   /** The member is not the leader, and only applies the replicated log. */

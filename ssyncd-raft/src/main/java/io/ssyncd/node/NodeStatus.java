@@ -13,18 +13,17 @@ import org.jspecify.annotations.Nullable;
  *
  * @param node this member's name
  * @param role {@code leader}, {@code follower}, {@code candidate} or {@code witness}
- * @param state this member's step between follower and serving leader
- * @param stateSince when that state was entered
+ * @param state this member's stage in the promotion from follower to serving leader
+ * @param stateSince when that stage was entered
  * @param leader the leader's name
  * @param term the current term
- * @param epoch the current epoch of the replicated state: the log index of the entry with which the
- *     latest leader started its leadership
+ * @param epoch the log index of the entry with which the latest leader started its leadership
  * @param quorum whether a quorum is reachable and entries are being committed
  * @param inSync whether every member is reachable, is caught up with the log, and is not known to
  *     have diverged
  * @param commitIndex the highest index known to be committed
  * @param appliedIndex the highest index applied to the replicated state
- * @param digest the digest of the replicated state at that index
+ * @param digest the digest of the replicated state at {@code appliedIndex}
  * @param compared the latest comparison of the members' digests
  * @param members all members, including this one
  * @param address the state of the VIP and keepalived
@@ -32,8 +31,8 @@ import org.jspecify.annotations.Nullable;
  * @param feeds the replication status of each farm, or group of tables or maps, on this host
  * @param queues the depth and overflow count of every bounded queue
  * @param warnings the problems that need an operator's attention
- * @param awaited the members that block a cluster upgrade, because they run an older release or are
- *     unreachable and might do so
+ * @param awaited the members that block a cluster upgrade. Each either runs an older release, or is
+ *     unreachable and might run one.
  */
 public record NodeStatus(
     String node,
@@ -115,7 +114,7 @@ public record NodeStatus(
    * @param lagMs how long the member has been behind
    * @param clockOffsetMs how far the member's clock is ahead of the local clock
    * @param clockErrorMs the maximum error of that offset
-   * @param state the step between follower and serving leader that the member last reported
+   * @param state the member's last reported stage in the promotion from follower to serving leader
    * @param readiness the member's readiness for a failover, or null if it is unreachable
    */
   public record MemberStatus(
@@ -168,11 +167,11 @@ public record NodeStatus(
    * The state of the VIP and of the integration with keepalived.
    *
    * @param track the value in keepalived's track file, or null without a track file
-   * @param trackWhy the reason for that value
+   * @param trackWhy why the track file has that value
    * @param vip the VIP's location: {@code here}, {@code elsewhere}, {@code unknown}, or {@code
    *     unwatched} if VIP detection is not configured
-   * @param instances the last state that keepalived reported for each VRRP instance; empty without
-   *     notifications
+   * @param instances the last state that keepalived reported for each VRRP instance; empty if no
+   *     notification has arrived
    * @param moves how often the VIP has arrived at or left this host
    * @param lines the number of valid notification lines from keepalived
    * @param malformed the number of invalid notification lines
@@ -194,11 +193,12 @@ public record NodeStatus(
    * @param ingesting whether this member is currently reading local changes and proposing them to
    *     the Raft log
    * @param connected whether the local proxy or kernel is reachable
-   * @param events the number of changes that the source has observed
-   * @param malformed the number of frames or rows that the source could not parse
+   * @param events the number of changes observed in the local proxy or kernel
+   * @param malformed the number of frames or rows from the local proxy or kernel that could not be
+   *     parsed
    * @param notAdopted the number of local records that predate this member's leadership and are not
    *     replicated until their clients return; see {@link SessionSource#notAdopted}
-   * @param figures the endpoint's additional metrics
+   * @param figures additional metrics that the {@link Endpoint} reports
    * @param sink the status of the writes to the local proxy or kernel
    */
   public record FeedStatus(

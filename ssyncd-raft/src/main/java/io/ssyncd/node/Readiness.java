@@ -104,7 +104,7 @@ public record Readiness(
 
   /**
    * Creates the readiness of a member with a fault that would have the given impact on a failover.
-   * {@link #backlog} is 0 and {@link #deliberate} is false.
+   * The result has no backlog, and is not marked as a deliberate limitation.
    */
   public static Readiness of(Impact impact, String reason) {
     return new Readiness(impact, reason, 0, Duration.ZERO, /* deliberate= */ false);
@@ -140,8 +140,8 @@ public record Readiness(
 
   /**
    * Returns the worse of this readiness and {@code other}. A fault is always worse than a
-   * limitation that the operator configured on purpose. Otherwise the one with the more severe
-   * failover impact is worse. Returns this object in a tie.
+   * limitation that the operator configured on purpose. Between two faults or two limitations, the
+   * more severe failover impact is worse. Returns this object in a tie.
    */
   public Readiness worseOf(Readiness other) {
     if (isProblem() != other.isProblem()) {

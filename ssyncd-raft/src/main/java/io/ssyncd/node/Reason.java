@@ -49,18 +49,19 @@ public enum Reason {
    */
   AMBIGUOUS_SERVICE,
   /**
-   * The session's Pound service was probably renamed. No service on the session's port has the
-   * service name that is stored with the session, but a service with another name contains the
-   * session's backend.
+   * The session's Pound service was probably renamed. No service on the session's port has the name
+   * that is stored in the session. However, a service with another name contains the session's
+   * backend.
    */
   RENAMED_SERVICE,
   /** The local kernel table has a different key or value type than the replicated record. */
   TYPE_DIFFERS;
 
   /**
-   * Returns whether the cause is specific to this host, so that a correctly configured host could
-   * write the record. Returns false if no host could, because the backend is removed or disabled,
-   * the record has expired, or Pound cannot accept the key.
+   * Returns whether the record was skipped because of a problem on this host, so that a correctly
+   * configured host could write it. Returns false if no host could write it. That is the case if
+   * its listener, service or backend was removed, its backend is disabled, it has expired, or Pound
+   * cannot accept its key.
    */
   public boolean isFaultOfHost() {
     return switch (this) {

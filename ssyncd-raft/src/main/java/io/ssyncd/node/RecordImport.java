@@ -6,13 +6,13 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Lets the leader add records from an external origin, such as another cluster, to the Raft log.
- * The records are batched with the leader's own changes. The same record limits apply, and a
- * deposed leader cannot commit them.
+ * Imported records are batched with the leader's own changes and count towards the configured
+ * record limits. A deposed leader cannot commit them.
  *
  * <p>The import ends when this member loses leadership. The caller must then offer any uncommitted
  * records to the new leader.
  *
- * <p>Thread-safe; never blocks. Create one with {@link SyncNode#beginImport}.
+ * <p>Thread-safe; never blocks. Create an import with {@link SyncNode#beginImport}.
  */
 public abstract class RecordImport implements Intake, AutoCloseable {
   /**

@@ -29,9 +29,8 @@ public interface StandbyIntake {
   TableView replicatedState();
 
   /**
-   * Returns whether all members support the newer session format, in which a Pound service has an
-   * identifier (label) that does not depend on its position in the configuration file. See {@link
-   * Intake#readsLabels}.
+   * Returns whether all members can read session keys that name a Pound service by a stable ID
+   * (label) instead of by its position in pound.cfg. See {@link Intake#readsLabels}.
    */
   boolean allMembersSupportPoundServiceLabels();
 }

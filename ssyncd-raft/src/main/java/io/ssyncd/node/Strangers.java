@@ -30,10 +30,9 @@ public final class Strangers {
   private final Set<Integer> trustedUids = new HashSet<>(Set.of(0));
 
   /**
-   * Creates a file permission check that treats root and the daemon's user as trusted to modify
-   * files.
+   * Creates a file permission check that trusts root and the daemon's user to modify files.
    *
-   * @param owned paths whose owners are trusted as well
+   * @param owned files or directories whose owners are also trusted
    */
   public Strangers(Path... owned) throws IOException {
     daemonUid = (int) Files.getAttribute(Path.of("/proc/self"), "unix:uid");

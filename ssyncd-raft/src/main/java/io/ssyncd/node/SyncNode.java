@@ -412,8 +412,9 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns an object that converts records between their replicated form and the form that this
-   * host's proxy uses.
+   * Returns the translator between replicated records and their form in this host's proxy. For
+   * example, Pound identifies a service by its position in pound.cfg, whereas the cluster uses a
+   * stable ID.
    */
   public HostRecords known() {
     return requireStartedComponents().feeds;
@@ -504,9 +505,9 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns whether an operator's {@code clear} command would also empty this host's kernel tables.
-   * That requires one successful read barrier after startup, which separates new commands from
-   * those replayed from the Raft log. For tests.
+   * Returns whether a read barrier has succeeded since startup. Until then, an operator's {@code
+   * clear} command does not empty this host's kernel tables, because the member cannot tell new
+   * commands from those replayed from the Raft log. For tests.
    */
   boolean hasCaughtUpWithLogSinceStartup() {
     return requireStartedComponents().clears.canDistinguishNewFromReplayedClears();

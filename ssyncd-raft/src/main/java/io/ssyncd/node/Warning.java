@@ -8,13 +8,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A problem that needs an operator's attention. Two warnings are equal if their codes and texts are
- * equal; the fields only repeat facts of the text for programs.
+ * equal. Equality ignores {@code fields}, which only repeats facts from the text in
+ * machine-readable form.
  *
  * @param code a stable identifier for scripts, such as {@code two-nodes}
  * @param text the problem and its remedy; the wording may change in any release
- * @param fields facts for programs, sorted by name; docs/reference/warnings.md lists them. The
- *     status page and the metrics show {@code member} and {@code subject}, so these must not
- *     identify a client.
+ * @param fields machine-readable facts, sorted by name and listed in docs/reference/warnings.md.
+ *     The values under the names "member" and "subject" must not identify a client, because the
+ *     status page and the metrics show them.
  */
 public record Warning(String code, String text, Map<String, String> fields) {
   /** Creates a warning with an immutable, sorted copy of the fields. */

@@ -101,7 +101,10 @@ public record WriteOrder(
     return routine && force;
   }
 
-  /** Creates the parameters of a one-off write, such as one that an operator requested. */
+  /**
+   * Creates the parameters of a write that is neither a follower's periodic write (standby sync)
+   * nor part of a new leader's promotion. An example is a write that an operator requested.
+   */
   public WriteOrder(
       TableView table, Set<Scope> scopes, boolean dryRun, boolean force, Fence fence) {
     this(table, scopes, dryRun, force, fence, /* routine= */ false);
@@ -125,8 +128,8 @@ public record WriteOrder(
     boolean holds();
 
     /**
-     * Returns why the write must stop, as a clause that can follow "because". Called after {@link
-     * #holds} returns false.
+     * Returns why the write must stop. The text must be a clause, because it completes messages
+     * such as "no records were written because ...". Called after {@link #holds} returns false.
      */
     default String why() {
       return "the operation that requested the write is no longer running";

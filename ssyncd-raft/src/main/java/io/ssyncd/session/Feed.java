@@ -52,8 +52,8 @@ public record Feed(Kind kind, String name) implements Comparable<Feed> {
   }
 
   /**
-   * Returns whether starting or stopping the replication of this feed affects the given farm, table
-   * or map.
+   * Returns whether the given farm, table or map belongs to this feed, so that its replication
+   * starts and stops with the feed's.
    */
   public boolean covers(Scope scope) {
     return scope.kind() == kind && (!kind.isProxy() || scope.name().equals(name));

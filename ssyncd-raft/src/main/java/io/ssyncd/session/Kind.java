@@ -35,7 +35,7 @@ public enum Kind {
 
   /**
    * Returns whether records of this kind are held by a proxy process such as Pound, rather than by
-   * the kernel. Such records are treated differently in three ways:
+   * the kernel. A proxy differs from the kernel in three ways:
    *
    * <ul>
    *   <li>Each farm has its own proxy process.

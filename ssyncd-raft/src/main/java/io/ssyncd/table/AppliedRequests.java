@@ -29,7 +29,8 @@ final class AppliedRequests {
 
   /**
    * The time at which an operator last cleared or purged each farm, table, map or record kind. The
-   * times are decoded from the remembered request IDs.
+   * leader uses these times to keep forwarded records from undoing the deletion. The times are
+   * decoded from the remembered request IDs.
    */
   private final Map<ClearOrPurgeWatermark.ClearOrPurgeTarget, Long> watermarks = new HashMap<>();
 
@@ -60,9 +61,9 @@ final class AppliedRequests {
       hashSum -= hash(oldest.getKey(), oldest.getValue());
       requests.remove(oldest.getKey());
       if (ClearOrPurgeWatermark.decodeFromRequestId(oldest.getKey()).isPresent()) {
-        // The evicted ID recorded when an operator ran a clear or purge command. Forget that time
-        // too, by rebuilding the watermarks from the remaining IDs. All members must have the same
-        // watermarks, and a member that loads a snapshot sees only the remaining IDs.
+        // The evicted request ID carried the time of a clear or purge (a watermark). Rebuild the
+        // watermarks from the remaining IDs, so that this time is forgotten too. Otherwise this
+        // member would differ from one that loads a snapshot, which holds only the remaining IDs.
         watermarks.clear();
         requests
             .keySet()
@@ -97,8 +98,8 @@ final class AppliedRequests {
   }
 
   /**
-   * Returns the sum of the requests' hashes. Each hash includes the log index, so the sum also
-   * reflects the order.
+   * Returns the sum of the hashes of the remembered requests. Each hash covers the request's ID,
+   * log index and outcome, so the sum changes if the requests were applied in another order.
    */
   long sumOfRequestHashes() {
     return hashSum;

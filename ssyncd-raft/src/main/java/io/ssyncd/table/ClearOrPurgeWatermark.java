@@ -34,10 +34,11 @@ public record ClearOrPurgeWatermark(ClearOrPurgeTarget target, long atMs) {
   private static final Scope NO_FARM = Scope.farm("(purge watermark)");
 
   /**
-   * A placeholder operation for the log command that replicates the time of an operator's purge.
-   * That time is encoded in the command's request ID, but a command must also contain an operation.
-   * This operation clears a farm that does not exist, so it changes no record in any ssyncd
-   * release.
+   * An operation that changes no record in any ssyncd release, because it clears a farm that does
+   * not exist.
+   *
+   * <p>The time of a purge is replicated in the request ID of a log command. Every command must
+   * contain an operation, so that command uses this one as a placeholder.
    */
   public static final Entry.Operation.Clear NO_OP =
       new Entry.Operation.Clear(NO_FARM.kind(), NO_FARM);

@@ -20,8 +20,8 @@ public record MarkedScopes(long index, SortedMap<Scope, Marked> scopes) {
   }
 
   /**
-   * The record count and digest (checksum) of one farm, table or map at the log index of a check in
-   * which all members compare their replicas.
+   * The record count and digest (checksum) of one farm, table or map, at a log index at which the
+   * members compare their state.
    *
    * @param records the number of records
    * @param digest the digest of the records as 16 hexadecimal digits, see {@link TableDigest}

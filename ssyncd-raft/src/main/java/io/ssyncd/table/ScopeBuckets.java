@@ -11,8 +11,10 @@ import java.util.List;
 
 /**
  * Partitions the records of one farm, table or map into hash buckets, each with a digest. Two
- * members compare the bucket digests to locate differences with little network traffic. Different
- * releases compare buckets, so a change to the hash requires a new version of the request.
+ * members compare the bucket digests to locate differences with little network traffic.
+ *
+ * <p>The two members may run different releases. A change to the hash function therefore requires a
+ * new version of the request that fetches the digests.
  *
  * <p>Immutable. Construction takes about 0.1 s per million records.
  *

@@ -224,8 +224,8 @@ public final class SessionTable implements TableView, StateMachine {
   }
 
   /**
-   * Returns the most recent checksums of the replicated state, each taken at a log index at which
-   * the members compare their state. These digest checkpoints are ordered oldest first.
+   * Returns the most recent digest checkpoints, oldest first. A checkpoint is the checksum of the
+   * replicated state at a log index at which the members compare their state.
    */
   public List<TableMark> marks() {
     return withReadLock(s -> List.copyOf(s.digestCheckpoints));

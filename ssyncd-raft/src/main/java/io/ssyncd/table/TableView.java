@@ -19,13 +19,13 @@ public interface TableView {
   @Nullable SessionRecord get(SessionKey key);
 
   /**
-   * Returns when the record with this key was last dropped (deleted), in milliseconds since 1970,
-   * or empty if this member remembers no such deletion. Callers use the time to avoid replicating
-   * an older copy that is still in Pound or the kernel. Re-creating the record does not reset the
-   * time.
+   * Returns when the record with this key was last deleted, in milliseconds since 1970, or empty if
+   * this member remembers no deletion. Re-creating the record does not reset the time. Callers use
+   * the time to avoid replicating a stale copy that is still in Pound or the kernel.
    *
-   * <p>For a Pound session, only the {@code purge} and {@code clear} commands count as a deletion.
-   * For other records, every deletion counts except the {@code clear} command.
+   * <p>For a Pound session, only deletions by the {@code purge} and {@code clear} commands are
+   * remembered. For other records, all deletions are remembered except those by the {@code clear}
+   * command.
    */
   default OptionalLong droppedAtMs(SessionKey key) {
     return OptionalLong.empty();
@@ -47,9 +47,13 @@ public interface TableView {
    * Returns whether a record in the local Pound or kernel may be a stale copy of a deleted record.
    * Such a record must not be replicated until its client uses it again.
    *
-   * <p>A record is stale if its key is not in the replicated state and it has not been used since
-   * its last deletion ({@link #droppedAtMs}) or the last clear or purge ({@link
-   * #clearedOrPurgedAtMs}).
+   * <p>A record counts as stale if both of these conditions hold:
+   *
+   * <ul>
+   *   <li>Its key is not in the replicated state.
+   *   <li>Its last use was no later than its last deletion ({@link #droppedAtMs}), or no later than
+   *       the last clear or purge ({@link #clearedOrPurgedAtMs}).
+   * </ul>
    *
    * <p>Do not use this check for a session event that Pound has just sent. Pound rounds its times
    * down to whole seconds, so a new session could appear stale.
@@ -75,11 +79,12 @@ public interface TableView {
   List<SessionRecord> records(Scope scope);
 
   /**
-   * Counts the records of one farm, table or map in groups, where possible without decoding every
-   * record. The result maps one representative record of each group to the group's size. All
-   * sessions of a group belong to the same Pound service, but one service may have several groups.
+   * Divides the records of one farm, table or map into groups, and counts each group. An
+   * implementation can do this without decoding every record. All Pound sessions in a group belong
+   * to the same service, but a service may be split into several groups.
    *
    * @param scope the farm, table or map
+   * @return a map from one representative record of each group to the group's size
    */
   default Map<SessionRecord, Integer> groups(Scope scope) {
     Map<SessionRecord, Integer> groups = new HashMap<>();

@@ -57,9 +57,8 @@ public final class ClientNetwork implements AutoCloseable {
     }
     balancerCommands.add("route add " + CLIENTS + "0/24 dev eth0");
     for (int i = 1; i <= clientCount; i++) {
-      // Give each client its own destination address, and a route to it that uses the client's
-      // address as the source. One process can then send as any client, by choosing that client's
-      // destination address.
+      // Let one process send as any client. Each client has its own destination address, and the
+      // route to that destination sets the client's address as the source.
       clientCommands.add("route add " + SERVICES + i + "/32 dev eth0 src " + CLIENTS + i);
     }
     runIpCommands(balancer, balancerCommands);

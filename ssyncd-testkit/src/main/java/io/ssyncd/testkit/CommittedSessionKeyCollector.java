@@ -56,8 +56,8 @@ public final class CommittedSessionKeyCollector implements AutoCloseable {
   }
 
   /**
-   * Returns the {@link System#nanoTime} at which the first key with the prefix was seen, or empty
-   * if there is none.
+   * Returns the earliest {@link System#nanoTime} at which a member reported a committed key with
+   * the prefix, or empty if no member has.
    */
   public OptionalLong firstAckNanoTimeForKeyPrefix(String keyPrefix) {
     return firstSeen.entrySet().stream()
@@ -66,7 +66,7 @@ public final class CommittedSessionKeyCollector implements AutoCloseable {
         .min();
   }
 
-  /** Returns the acknowledged keys that are missing from the member's replicated state, sorted. */
+  /** Returns the committed keys that are missing from the member's replicated state, sorted. */
   public Set<String> findKeysMissingOnMember(DaemonMember member, String farm) {
     Set<String> missing = new TreeSet<>(firstSeen.keySet());
     try {

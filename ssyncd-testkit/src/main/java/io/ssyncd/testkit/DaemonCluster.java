@@ -170,11 +170,12 @@ public final class DaemonCluster implements AutoCloseable {
   }
 
   /**
-   * Restarts the Pound of a member whose daemon was killed, but only if all of the farm's running
-   * Pounds have stopped sending session events.
+   * Ensures that each farm has a Pound that sends session events, because no new session could be
+   * replicated otherwise. If all of a farm's running Pounds have stopped sending events, restarts
+   * the one on {@code killedMember}.
    *
-   * <p>Killing a daemon can make its Pound stop sending events until that Pound is restarted. The
-   * test needs at least one Pound that sends events, or no new session could be replicated.
+   * <p>This is needed because killing a daemon can make its Pound stop sending events until that
+   * Pound is restarted.
    */
   public void restartPoundIfNoPoundSendsSessionEvents(DaemonMember killedMember) {
     killedMember
@@ -296,9 +297,8 @@ public final class DaemonCluster implements AutoCloseable {
         () -> {
           long from = System.nanoTime();
           Optional<T> found = probe.get();
-          // Record how long this poll took, because that time is added to the pause before the next
-          // poll. Cap the value, so that one slow poll cannot cause a pause that uses up the
-          // timeout.
+          // The pause before the next poll is extended by the duration of this poll. Limit the
+          // extension, so that one slow poll cannot cause a pause that uses up the timeout.
           tookNanos.set(Math.min(System.nanoTime() - from, TIMEOUT.toNanos() / 30));
           return found;
         };

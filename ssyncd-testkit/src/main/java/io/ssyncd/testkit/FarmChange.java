@@ -52,9 +52,11 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
   private static final int FIRST_BACKEND_HOST = 11;
 
   /**
-   * The last IP address octet of the first backend of a global service, which pound.cfg declares
-   * outside any listener. Pound reports a global service's sessions as if they belonged to the
-   * first ordinary service. Only different backend addresses let ssyncd tell the two services
+   * The last octet of the IP address of a global service's first backend. A global service is one
+   * that pound.cfg declares outside any listener.
+   *
+   * <p>Pound reports a global service's sessions as if they belonged to the first ordinary service.
+   * The two services therefore need different backend addresses, so that ssyncd can tell them
    * apart.
    */
   private static final int GLOBAL_SERVICE_FIRST_HOST = 21;

@@ -52,9 +52,8 @@ public final class InMemoryIntake implements Intake {
   }
 
   /**
-   * Records that all records of one farm, table or map were deleted at the given time, without
-   * actually deleting any. This simulates a member that learned of a bulk deletion, such as a
-   * purge, only from a Raft snapshot.
+   * Records the time of a clear or purge of one farm, table or map, but deletes no record. This
+   * simulates a member that learned of the clear or purge only from a Raft snapshot.
    */
   public synchronized void recordBulkDeletionTimeWithoutDeleting(Scope scope, long atMs) {
     UUID request =
@@ -75,9 +74,8 @@ public final class InMemoryIntake implements Intake {
   }
 
   /**
-   * Simulates a cluster in which all members support stable service and backend IDs, which do not
-   * depend on the order in pound.cfg. These IDs are also called labels, and {@link #readsLabels}
-   * then returns true.
+   * Makes {@link #readsLabels} return true. This simulates a cluster in which all members support
+   * labels: stable service and backend IDs that do not depend on the order in pound.cfg.
    */
   public void enableStableServiceAndBackendIds() {
     labelsEnabled = true;
@@ -99,8 +97,8 @@ public final class InMemoryIntake implements Intake {
   }
 
   /**
-   * Returns how often a restore of the replicated records was requested through {@link #replaced}.
-   * That method is called when the local Pound or kernel table has lost its records.
+   * Returns the number of calls of {@link #replaced}. Each call reports that the local Pound or
+   * kernel table has lost its records, and requests that they be restored.
    */
   public synchronized int localRecordRestoreRequestCount() {
     return replacements;

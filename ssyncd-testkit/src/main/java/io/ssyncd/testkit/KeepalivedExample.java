@@ -20,17 +20,17 @@ public final class KeepalivedExample {
   public static final int EXAMPLE_PRIORITY = 103;
 
   /**
-   * Whether this process has {@code CAP_SYS_RESOURCE}, which keepalived needs for real-time
-   * scheduling. Without that capability, a reload leaves keepalived with a real-time CPU limit of
-   * zero. The kernel then kills keepalived for exceeding the limit.
+   * Whether keepalived may use real-time scheduling, which requires that this process has {@code
+   * CAP_SYS_RESOURCE}. Without that capability, a reload sets keepalived's limit on real-time CPU
+   * time to zero, and the kernel kills keepalived for exceeding it.
    */
   private static final boolean REAL_TIME = hasCapSysResource();
 
   private final String example;
 
   /**
-   * Creates an adapter from the text of an example keepalived.conf. Real-time settings are removed
-   * if this host cannot grant them.
+   * Wraps the text of an example keepalived.conf. The real-time scheduling settings are removed if
+   * this process lacks {@code CAP_SYS_RESOURCE}.
    */
   public KeepalivedExample(String text) {
     example = REAL_TIME ? text : text.replaceAll("(?m)^ *vrrp_r(t_priority|limit_rttime).*\n", "");
@@ -80,9 +80,9 @@ public final class KeepalivedExample {
   }
 
   /**
-   * Creates a symlink to the Java home for this member, and returns the path of {@code bin/java}
-   * under it. If the member's Pound simulator is started with this path, keepalived can tell it
-   * apart from other Java processes.
+   * Returns a path to {@code bin/java} that only this member's Pound simulator uses, through a new
+   * symlink to the Java home. keepalived uses the path to tell the simulator apart from other Java
+   * processes.
    */
   public static Path createUniqueJavaPathForPoundSimulator(DaemonMember member) throws IOException {
     return createSymlinkToJavaHome(Path.of(member.directory() + "-pound")).resolve("bin/java");

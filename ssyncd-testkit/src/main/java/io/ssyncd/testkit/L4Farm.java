@@ -66,8 +66,8 @@ public final class L4Farm implements AutoCloseable {
     for (String network : List.of(CLIENTS4, CLIENTS6)) {
       clients.run("ip", "route", "add", "local", network, "dev", "lo");
     }
-    // The local routes added above let sockets bind to any IPv4 client address. Binding to the IPv6
-    // client addresses also needs this sysctl.
+    // Let sockets bind to any IPv6 client address. For IPv4, the local routes added above are
+    // enough.
     clients.run("sysctl", "-qw", "net.ipv6.ip_nonlocal_bind=1");
     NetworkNamespace backends = createNamespace();
     connectToBridge(backends, "back", "10.1.0.11/24", "2001:db8:1::11/64");
@@ -154,7 +154,8 @@ public final class L4Farm implements AutoCloseable {
   /**
    * Connects to the VIP from each client address in turn.
    *
-   * @return for each client, the last component of the address of the backend that responded
+   * @return the backend that served each client, as the last number of the backend's IP address
+   *     ({@code 11} or {@code 12})
    */
   public Map<String, String> connectEachClientAndReturnBackends(List<String> clientAddresses)
       throws IOException {

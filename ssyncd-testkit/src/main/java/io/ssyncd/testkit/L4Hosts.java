@@ -66,7 +66,8 @@ final class L4Hosts {
   }
 
   /**
-   * Responds to each connection with the last component of the local address on which it arrived.
+   * Simulates both backends. Each response identifies the backend by the last number of the IP
+   * address on which the connection arrived, such as {@code 11}.
    */
   private static void serveBackendConnectionsForever() throws IOException {
     try (ServerSocket server = new ServerSocket(BACKEND_PORT, BACKLOG)) {

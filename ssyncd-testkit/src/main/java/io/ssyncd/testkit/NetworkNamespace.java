@@ -80,8 +80,9 @@ public final class NetworkNamespace implements AutoCloseable {
   /**
    * Mounts a private /tmp for commands that run with the returned prefix.
    *
-   * @param tmp the directory to mount; it hides the rest of the host's /tmp
-   * @return the command prefix that enters the namespace, as for {@link Host#commandPrefix}
+   * @param tmp the directory that those commands see as /tmp, instead of the host's /tmp
+   * @return the command prefix that enters this host's network and mount namespaces, as for {@link
+   *     Host#commandPrefix}
    */
   public List<String> mountTmpAndReturnCommandPrefix(Path tmp)
       throws IOException, InterruptedException {
@@ -89,10 +90,10 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   /**
-   * Bind-mounts a directory inside the namespace, so that simulated hosts can have different files
-   * at the same path.
+   * Bind-mounts a directory in the mount namespace that accompanies this network namespace.
+   * Simulated hosts can thus have different files at the same path.
    *
-   * @return the command prefix that enters the namespace, as for {@link Host#commandPrefix}
+   * @return the command prefix that enters both namespaces, as for {@link Host#commandPrefix}
    */
   public List<String> bindMountAndReturnCommandPrefix(Path directory, Path mountPoint)
       throws IOException, InterruptedException {

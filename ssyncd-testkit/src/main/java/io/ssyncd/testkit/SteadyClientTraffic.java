@@ -61,8 +61,8 @@ public final class SteadyClientTraffic {
   /** Stops the traffic at the member's Pound, if any. No further request refreshes its sessions. */
   public void stopTrafficTo(DaemonMember member) {
     if (membersWithTraffic.remove(member.name()) && member.pound(farm).isAlive()) {
-      // Stop the traffic by sending the Pound simulator a new "rate" command, which cancels the
-      // running one. The new command has a duration of zero, so it makes only one last request.
+      // A new "rate" command cancels the one that the Pound simulator is running. With a duration
+      // of zero, the new command makes one last request and then ends the traffic.
       setSimulatedRequestRate(
           member, 10_000, 0, "last-of-" + sessionKeyPrefixOfLatestTraffic(member));
       member.pound(farm).runSimulatorCommand("wait");

@@ -22,8 +22,8 @@ public final class ControlResponseLine extends JsonView {
   }
 
   /**
-   * Returns the data item that this line of a streamed reply carries, or null if this line is the
-   * final result or error.
+   * Returns the item that this line carries, such as one session of a listing. Returns null if this
+   * line holds the final result or an error.
    */
   public @Nullable ObjectNode streamedItem() {
     return field("item") instanceof ObjectNode item ? item : null;

@@ -24,7 +24,8 @@ public final class DiffResponse extends JsonView {
   }
 
   /**
-   * Describes how the two members' replicated states differ in anything other than their records.
+   * Returns descriptions of the differences between the two members' replicated states, other than
+   * differing records.
    */
   public List<String> nonRecordStateDifferences() {
     return stringListField("rest");
@@ -69,8 +70,8 @@ public final class DiffResponse extends JsonView {
   }
 
   /**
-   * The two members' versions of one record. If a member lacks the record, {@link
-   * RecordView#isAbsentOnMember} returns true for its version.
+   * One record as stored on each of the two compared members. If a member lacks the record, {@link
+   * RecordView#isAbsentOnMember} is true for that member's side of the pair.
    */
   public static final class RecordPair extends JsonView {
 

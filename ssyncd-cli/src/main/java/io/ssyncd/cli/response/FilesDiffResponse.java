@@ -12,9 +12,8 @@ public final class FilesDiffResponse extends JsonView {
   }
 
   /**
-   * Returns what the local files were compared with: either the name of another member or the
-   * number of a published file set version. Returns an empty string if no version has been
-   * published.
+   * Returns the member name or the file set version number with which the local files were
+   * compared. Returns an empty string if no version has been published.
    */
   public String memberOrVersionComparedWith() {
     return stringField("against");
@@ -70,9 +69,8 @@ public final class FilesDiffResponse extends JsonView {
     }
 
     /**
-     * Returns the value of a file attribute on the old side of the diff, or a dash if there is
-     * none. The old side is the published version or the other member with which the local files
-     * are compared.
+     * Returns a file attribute's value in the published version, or on the other member, with which
+     * the local files were compared. Returns a dash if there is no value.
      */
     public String oldValue(String attribute) {
       return field("before").path(attribute).asText("-");

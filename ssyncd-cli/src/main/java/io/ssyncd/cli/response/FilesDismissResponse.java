@@ -23,8 +23,8 @@ public final class FilesDismissResponse extends JsonView {
   }
 
   /**
-   * The outcome of {@code ssyncdctl files dismiss} on one member that has conflict copies (saved
-   * copies of local edits that ssyncd overwrote).
+   * The outcome of {@code ssyncdctl files dismiss} on one member that has conflict copies. A
+   * conflict copy is a locally edited file that ssyncd saved before overwriting it.
    */
   public static final class MemberDismissResult extends JsonView {
     private static final String ERROR = "error";

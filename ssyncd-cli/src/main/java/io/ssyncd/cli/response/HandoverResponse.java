@@ -2,7 +2,10 @@ package io.ssyncd.cli.response;
 
 import com.fasterxml.jackson.databind.JsonNode;
 
-/** The response to {@code switch}, {@code maintenance}, {@code drain} or {@code quit}. */
+/**
+ * The daemon's response to a command that may transfer leadership: {@code ssyncdctl switch}, {@code
+ * maintenance}, {@code drain} or {@code quit}.
+ */
 public final class HandoverResponse extends JsonView {
   private static final String SUCCESSOR = "successor";
   private static final String FORCED = "forced";
@@ -23,7 +26,9 @@ public final class HandoverResponse extends JsonView {
     return json().hasNonNull(FORCED);
   }
 
-  /** Returns why the daemon would have refused the command without {@code --force}. */
+  /**
+   * Returns the reason for refusing the command that the operator overrode with {@code --force}.
+   */
   public String refusalReasonWithoutForce() {
     return stringField(FORCED);
   }
@@ -37,8 +42,8 @@ public final class HandoverResponse extends JsonView {
   }
 
   /**
-   * Returns how many seconds the caller should add to its usual timeout when it waits for the
-   * daemon to exit.
+   * Returns the extra time, in seconds, that the daemon needs to shut down. The caller adds it to
+   * its timeout when it waits for the daemon to exit.
    */
   public long extraSecondsToWaitForDaemonExit() {
     return field("delaySeconds").asLong();

@@ -5,9 +5,9 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import java.util.OptionalLong;
 
 /**
- * The status of a source: the component that reads local changes on the responding member and adds
- * them to the Raft log. One source covers one Pound farm, all xt_recent tables or all nftables
- * maps.
+ * The status of ingest on the responding member. Ingest reads changes from the local Pound or
+ * kernel and adds them to the Raft log. One status covers one Pound farm, all xt_recent tables or
+ * all nftables maps.
  */
 public final class IngestStatusView extends ScopeView {
   private static final String CONNECTED = "connected";
@@ -37,17 +37,17 @@ public final class IngestStatusView extends ScopeView {
   }
 
   /**
-   * Returns how many records were already in the local Pound or kernel when this member became the
-   * leader, and were not replicated. A setting such as {@code http.adopt} decides whether a new
-   * leader replicates such records.
+   * Returns how many records this member found in its Pound or kernel when it became the leader,
+   * but did not add to the replicated state. A setting such as {@code http.adopt} decides whether a
+   * new leader adds such records.
    */
   public long recordCountNotAdoptedAtPromotion() {
     return field("notAdopted").asLong();
   }
 
   /**
-   * Returns a status whose fields are all missing. It stands for a farm, table or map from which
-   * this member reads no changes.
+   * Returns a placeholder whose fields are all missing. Use it when this member reports no ingest
+   * status for a farm, table or map.
    */
   public static IngestStatusView placeholderForMissingStatus() {
     return new IngestStatusView(MissingNode.getInstance());

@@ -134,9 +134,8 @@ public final class MemberView extends JsonView {
     }
 
     /**
-     * Returns how a problem with this component, such as a farm or file set, would affect a
-     * failover to the member. Examples are {@code delay} and {@code outage}. Returns {@code none}
-     * if the response does not say.
+     * Returns how this component's problem would affect a failover to the member, such as {@code
+     * delay} or {@code outage}. Returns {@code none} if the field is missing.
      */
     public String failoverImpact() {
       return stringField("impact", "none");

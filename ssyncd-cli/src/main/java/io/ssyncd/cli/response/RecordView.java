@@ -4,10 +4,15 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
 /**
- * A replicated record in a JSON response. The fields that are present identify its kind: a Pound
- * session has a listener, an xt_recent entry has packet timestamps, and other kinds have a
- * preformatted text. Keys and backend addresses are raw bytes, encoded as one ISO-8859-1 character
- * each.
+ * A replicated record in a JSON response. Its fields depend on the record kind:
+ *
+ * <ul>
+ *   <li>A Pound session has a listener.
+ *   <li>An xt_recent entry has packet timestamps.
+ *   <li>Any other record has a text that the daemon has formatted for display.
+ * </ul>
+ *
+ * <p>Keys and backend addresses are raw bytes. Each byte is encoded as one ISO-8859-1 character.
  */
 public class RecordView extends ScopeView {
   private static final String KEY = "key";
@@ -168,8 +173,8 @@ public class RecordView extends ScopeView {
   }
 
   /**
-   * Returns whether the response has JSON null in place of the record, as when a member in {@code
-   * ssyncdctl diff} lacks the record.
+   * Returns whether the response has JSON null in place of the record. In {@code ssyncdctl diff},
+   * this means that one of the compared members lacks the record.
    */
   public boolean isAbsentOnMember() {
     return json().isNull();

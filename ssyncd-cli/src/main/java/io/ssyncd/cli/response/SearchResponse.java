@@ -7,8 +7,8 @@ import java.util.List;
  * The daemon's response to {@code ssyncdctl find} or {@code history}, which search for a client's
  * records.
  *
- * <p>The {@code purge} and {@code watch} commands use this class only for {@link
- * #wereSecretSessionKeysSkipped}.
+ * <p>The {@code purge} and {@code watch} commands also wrap their responses in this class, but only
+ * to call {@link #wereSecretSessionKeysSkipped}.
  */
 public final class SearchResponse extends JsonView {
 
@@ -99,8 +99,8 @@ public final class SearchResponse extends JsonView {
     }
 
     /**
-     * Returns whether this log entry is certainly the one that assigned the client to its backend.
-     * Returns false if the assignment may be in an older entry that log compaction has removed.
+     * Returns true if this log entry is known to have assigned the client to its backend. Returns
+     * false if an older entry, which log compaction has removed, may have done so.
      */
     public boolean isKnownToHaveAssignedBackend() {
       return field("certain").asBoolean();

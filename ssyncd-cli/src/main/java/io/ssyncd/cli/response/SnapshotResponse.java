@@ -32,8 +32,8 @@ public final class SnapshotResponse extends JsonView {
   }
 
   /**
-   * Returns how many of the cluster's records {@code snapshot restore} left in place, because they
-   * are newer than the snapshot file.
+   * Returns how many records in the cluster {@code snapshot restore} kept because they are newer
+   * than the snapshot file.
    */
   public long countOfRecordsNewerThanSnapshot() {
     return field("kept").asLong();

@@ -62,11 +62,11 @@ public final class StatusResponse extends ClusterView {
   }
 
   /**
-   * Returns the status of this member's writes to one Pound farm, to all xt_recent tables or to all
-   * nftables maps. If the response lacks this status, all fields of the result are missing.
+   * Returns the status of writing records to the local Pound or kernel, for the same farm, tables
+   * or maps as the given ingest status. If the response has no such write status, all fields of the
+   * result are missing.
    *
-   * @param ingestStatusIndex an index into {@link #ingestStatuses}; selects the farm, tables or
-   *     maps
+   * @param ingestStatusIndex the position of the ingest status in {@link #ingestStatuses}
    */
   public PoundOrKernelWriteStatus localWriteStatusForIngestStatus(int ingestStatusIndex) {
     return new PoundOrKernelWriteStatus(field(SINKS).path(ingestStatusIndex));
@@ -106,8 +106,8 @@ public final class StatusResponse extends ClusterView {
     }
 
     /**
-     * Returns the number that ssyncd has written to the file that keepalived monitors with {@code
-     * track_file}. keepalived adds this number to its VRRP priority.
+     * Returns the number that ssyncd has written to keepalived's {@code track_file}. keepalived
+     * multiplies this number by the configured weight and adds the result to its VRRP priority.
      */
     public int trackFileValue() {
       return field(TRACK).asInt();

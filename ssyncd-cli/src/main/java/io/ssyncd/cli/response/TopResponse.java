@@ -91,9 +91,8 @@ public final class TopResponse extends ClusterView {
     }
 
     /**
-     * Returns how many milliseconds the new leader took to start replicating its local changes,
-     * such as new Pound sessions. The time starts when the responding member learned of the leader
-     * change.
+     * Returns the milliseconds from when the responding member learned of the leader change until
+     * the new leader began to replicate local changes, such as new Pound sessions.
      */
     public long millisUntilIngestStarted() {
       return field(INGESTING_MS).asLong();

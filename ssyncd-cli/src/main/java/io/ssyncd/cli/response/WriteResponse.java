@@ -39,7 +39,10 @@ public final class WriteResponse extends JsonView {
     return field("lastKnown").asBoolean();
   }
 
-  /** Returns the milliseconds since this member's replica was last known to be up to date. */
+  /**
+   * Returns the milliseconds since this member's copy of the replicated state was last known to be
+   * up to date.
+   */
   public long localReplicaStalenessMs() {
     return field("stateAgeMs").asLong();
   }

@@ -41,10 +41,7 @@ public final class RecordKindAndFarmArguments {
     return kind.equals(RecordKindArgument.HTTP);
   }
 
-  /**
-   * Describes the selected farm, tables or maps for use in messages, such as {@code farm shop} or
-   * {@code all tables}.
-   */
+  /** Returns the selection as a phrase for messages, such as "farm shop" or "all tables". */
   @Override
   public String toString() {
     RecordKindLabels nouns = RecordKindLabels.forRecordKind(kind);

@@ -36,8 +36,8 @@ public final class CliContext {
   private static final Duration LONG_TIMEOUT = Duration.ofHours(1);
 
   /**
-   * Implemented by the root command, which parses the global options and supplies the context to
-   * its subcommands.
+   * Supplies the {@link CliContext} to subcommands. The root command implements this interface,
+   * because it parses the global options.
    */
   public interface Provider {
     /**

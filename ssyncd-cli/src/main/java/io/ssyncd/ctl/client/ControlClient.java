@@ -32,9 +32,9 @@ public final class ControlClient {
     void onItem(ObjectNode item);
 
     /**
-     * Called after the request has been sent.
+     * Called after the request has been sent to the daemon.
      *
-     * @param stopper lets any thread stop the stream of items early
+     * @param stopper a handle that any thread may use to ask the daemon to stop sending items
      */
     default void onRequestSent(StreamStopper stopper) {}
   }

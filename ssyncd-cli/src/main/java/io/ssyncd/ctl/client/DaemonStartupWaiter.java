@@ -11,8 +11,9 @@ import java.time.Duration;
  * Waits for a newly started daemon to open its control socket, because scripts often query the
  * daemon immediately after starting it.
  *
- * <p>Only a daemon process younger than the maximum startup time counts as starting. An older
- * process has presumably finished starting and listens on a different socket.
+ * <p>This class waits only while a daemon process exists that is younger than the maximum startup
+ * time. An older daemon has presumably finished starting. If the caller cannot reach it, it
+ * probably listens on a different socket, so waiting would not help.
  */
 public final class DaemonStartupWaiter {
   /** The longest time that a new daemon may need to open its control socket. */
@@ -34,10 +35,10 @@ public final class DaemonStartupWaiter {
   private final long deadlineNanos;
 
   /**
-   * Starts the wait.
+   * Creates a waiter whose deadline is {@code maxStartupTime} from now. Does not block.
    *
-   * @param maxStartupTime the maximum wait, and also the maximum age of a daemon process that
-   *     counts as starting
+   * @param maxStartupTime the longest time that a daemon may need to start; older daemon processes
+   *     are not waited for
    */
   public DaemonStartupWaiter(Duration maxStartupTime) {
     this.maxStartupTime = maxStartupTime;
@@ -45,8 +46,9 @@ public final class DaemonStartupWaiter {
   }
 
   /**
-   * Sleeps briefly and returns true if a daemon is starting. Returns false if no daemon is starting
-   * or the deadline has passed.
+   * Sleeps for one poll interval if a daemon is starting and the deadline has not passed.
+   *
+   * @return true if the caller should try to connect again
    */
   public boolean sleepIfDaemonIsStarting() {
     if (System.nanoTime() - deadlineNanos >= 0 || !existsRecentlyStartedDaemonProcess()) {

@@ -28,8 +28,9 @@ final class EmptyResultNotice implements ItemPrinter {
   }
 
   /**
-   * Wraps {@code out} so that an empty listing prints a notice on standard error. In a script,
-   * returns {@code out} unwrapped unless the command names an nftables map.
+   * Returns a printer that forwards to {@code out} and prints a notice on standard error if the
+   * listing is empty. If the output is not interactive, only the listing of a named nftables map
+   * gets this notice. For other listings, {@code out} itself is then returned.
    *
    * @param scope the farm, table or map that the command names, if any
    */

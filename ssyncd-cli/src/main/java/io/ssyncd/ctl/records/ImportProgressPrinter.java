@@ -188,8 +188,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
       Runtime.getRuntime().removeShutdownHook(shutdownHook);
     } catch (IllegalStateException ending) {
       // The shutdown hook cannot be removed, because the JVM is already shutting down. This is
-      // harmless: the hook prints the import's progress only if the final report has not been
-      // printed yet.
+      // harmless, because the hook prints nothing once the final report has been printed.
     }
   }
 }

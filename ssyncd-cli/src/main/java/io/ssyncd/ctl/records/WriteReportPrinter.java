@@ -25,8 +25,8 @@ import java.util.Set;
  */
 final class WriteReportPrinter {
   /**
-   * Ages above this threshold are printed as unknown. Such a large age means that the timestamp was
-   * never set.
+   * If the local replica's age exceeds this threshold, the report gives the age as unknown. Such a
+   * large age means that the time of the last update was never recorded.
    */
   private static final Duration UNKNOWN_AGE_THRESHOLD = Duration.ofDays(3650);
 

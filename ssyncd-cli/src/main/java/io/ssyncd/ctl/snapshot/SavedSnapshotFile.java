@@ -67,7 +67,7 @@ final class SavedSnapshotFile {
     }
   }
 
-  /** Summarizes a saved snapshot: the record counts, the cluster name and the log index. */
+  /** Returns one line with a saved snapshot's record counts, cluster name and Raft log index. */
   static String summarizeSnapshot(SnapshotResponse saved) {
     StringBuilder others = new StringBuilder();
     for (Kind kind : Kind.values()) {

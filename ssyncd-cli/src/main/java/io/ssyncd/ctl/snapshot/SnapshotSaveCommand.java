@@ -28,8 +28,9 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * Implements {@code ssyncdctl snapshot save}. The snapshot is written to a temporary file with mode
- * 0600, synced, verified and then renamed atomically.
+ * Implements {@code ssyncdctl snapshot save}, which saves all replicated records to a file. The
+ * command writes a temporary file with mode 0600, syncs it to disk and verifies it. It then renames
+ * the file atomically.
  */
 @Command(
     name = "save",

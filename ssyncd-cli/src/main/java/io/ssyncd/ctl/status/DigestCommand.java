@@ -63,8 +63,9 @@ public final class DigestCommand extends BaseCommand {
   }
 
   /**
-   * Appends one row of the digest comparison table. The row shows the record count and digest on
-   * which most members agree. It then lists the members, grouped by comparison result.
+   * Appends the table row that compares the members' digests of one farm, table or map. The row
+   * starts with the record count and digest on which most members agree. It then lists the members,
+   * grouped by their result, such as "equal" or "differs".
    */
   private static void appendRowComparingMemberDigests(
       StringBuilder out, String kind, String farmOrTableName, List<MemberDigest> members) {

@@ -135,8 +135,9 @@ final class HostDiagnostics {
   }
 
   /**
-   * Decodes the end of a log. If the size limit was reached, the first line is dropped. It may have
-   * lost its beginning, which the redaction needs to recognise confidential text.
+   * Decodes the end of a log as UTF-8. If {@code tail} has reached the size limit, its first line
+   * may be incomplete and is dropped. Redaction recognises confidential text by what precedes it,
+   * so an incomplete line could leak such text.
    */
   private static String decodeCompleteLines(byte[] tail) {
     String text = new String(tail, StandardCharsets.UTF_8);

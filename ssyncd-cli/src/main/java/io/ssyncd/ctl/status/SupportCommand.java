@@ -64,11 +64,12 @@ public final class SupportCommand extends BaseCommand {
   private static final int METRICS_TIMEOUT_MS = 10_000;
 
   /**
-   * Matches replicated records and hook program output in log lines written by ssyncd 1.0.0. This
-   * text is sensitive and is removed from the support archive.
+   * Matches sensitive text in log lines that ssyncd 1.0.0 wrote: replicated records and the output
+   * of hook programs. The support archive omits this text.
    *
-   * <p>Later versions tag sensitive text with {@link Redaction#markAsPossiblyIdentifyingClient}
-   * instead. The pattern is still needed, because 1.0.0 lines remain in the log after an upgrade.
+   * <p>Later releases mark sensitive text with {@link Redaction#markAsPossiblyIdentifyingClient}
+   * when they log it. The pattern is still needed, because lines from 1.0.0 remain in the log after
+   * an upgrade.
    */
   private static final Pattern SENSITIVE_LOG_TEXT_1_0 =
       Pattern.compile("(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: ).*");

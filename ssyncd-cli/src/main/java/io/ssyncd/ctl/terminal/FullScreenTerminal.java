@@ -67,7 +67,11 @@ public final class FullScreenTerminal implements AutoCloseable {
     }
   }
 
-  /** Replaces the screen content with the text. Lines that do not fit are omitted. */
+  /**
+   * Replaces the screen content with the text.
+   *
+   * @param lines the screen height; further lines of the text are omitted
+   */
   public void draw(String text, int lines) {
     StringBuilder all = new StringBuilder(HOME);
     List<String> shown = text.lines().limit(lines).toList();

@@ -131,10 +131,10 @@ public final class DatasetText {
   }
 
   /**
-   * Formats the result of {@code ssyncdctl data start}, {@code data snapshot} or {@code data pull}.
+   * Formats the result of {@code ssyncdctl data start}, {@code data snapshot} or {@code data pull}
+   * as "DATASET: DESCRIPTION SNAPSHOT".
    *
-   * @param actionDescription the words between the dataset's name and the snapshot's name, such as
-   *     "the newest snapshot of the dataset is"
+   * @param actionDescription the DESCRIPTION part, such as "the newest snapshot of the dataset is"
    */
   public static String formatSnapshotResult(
       DatasetCommandResponse result, String actionDescription) {

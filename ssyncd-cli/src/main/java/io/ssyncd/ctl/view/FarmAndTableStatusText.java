@@ -48,11 +48,12 @@ public final class FarmAndTableStatusText {
   }
 
   /**
-   * One row of the status output, for one Pound farm, xt_recent table or nftables map. If this
-   * member does not report one of the two statuses, all fields of that status are missing.
+   * One row of the status output, for one Pound farm, xt_recent table or nftables map.
    *
-   * @param source the status of reading changes from the local Pound or kernel
-   * @param localWriteStatus the status of writing replicated records to the local Pound or kernel
+   * @param source the status of reading changes from the local Pound or kernel; an empty
+   *     placeholder if this member reports none
+   * @param localWriteStatus the status of writing replicated records to the local Pound or kernel;
+   *     an empty placeholder if this member reports none
    */
   private record FarmOrTableRow(
       String name,
@@ -175,8 +176,8 @@ public final class FarmAndTableStatusText {
       String kind = source.recordKind();
       String name = ReplicationRates.formatKindAndFarmOrTableName(source);
       Long records = unlistedCounts.remove(name);
-      // A status entry may cover all xt_recent tables or all nftables maps together. In that case,
-      // the row shows the total record count of those tables or maps.
+      // One ingest status may cover all xt_recent tables or all nftables maps. Its row then shows
+      // their total record count.
       boolean all = isEntryForAllTablesOrMaps(source);
       rows.add(
           new FarmOrTableRow(

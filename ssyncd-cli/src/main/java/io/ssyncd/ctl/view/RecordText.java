@@ -6,7 +6,10 @@ import io.ssyncd.cli.response.RecordView;
 import io.ssyncd.ctl.terminal.TimeText;
 import java.util.List;
 
-/** Formats replicated records as text. A secret session key is replaced by an opaque name. */
+/**
+ * Formats replicated records as text. A secret session key is shown as the alias that the daemon
+ * sent in its place.
+ */
 public final class RecordText {
   private RecordText() {}
 

@@ -168,11 +168,12 @@ public final class StatusText {
   }
 
   /**
-   * Describes why keepalived is in the FAULT state. Returns an empty string if keepalived is in
-   * another state.
+   * Describes why keepalived on this host is in the FAULT state, or returns an empty string if it
+   * is not.
    *
-   * <p>With the setting {@code gate = strict}, ssyncd itself forces FAULT on a standby to keep the
-   * VIP off that host. In that case, the text gives ssyncd's reason and reports no error.
+   * <p>With the setting {@code gate = strict}, ssyncd deliberately forces FAULT on a standby to
+   * keep the VIP off that host. The text then gives ssyncd's reason instead of reporting a
+   * keepalived fault.
    */
   private static String describeKeepalivedFault(KeepalivedStatus keepalived) {
     if (keepalived.trackFileValue() <= TRACK_FAULT) {
@@ -246,9 +247,9 @@ public final class StatusText {
   }
 
   /**
-   * Appends the status of standby sync, which is a follower's continuous writing of replicated
-   * records to its own proxy or kernel. Normally, only the farms and tables whose sync is paused
-   * get a line. In verbose mode, all farms and tables are listed with their lag.
+   * Appends the status of standby sync, in which a follower continuously writes replicated records
+   * to its own Pound or kernel. By default, only the farms, tables and maps whose sync is paused
+   * get a line. In verbose mode, all of them are listed with their lag.
    */
   private void appendStandbySyncStatus(boolean verbose) {
     for (StandbySyncStatus sink : status.standbySyncStatuses()) {

@@ -132,8 +132,8 @@ public final class TopScreenFormatter {
    * One row of the {@code ssyncdctl top} screen, for one Pound farm, xt_recent table or nftables
    * map.
    *
-   * @param ingestStatus the status of reading changes from the local Pound or kernel; all its
-   *     fields are missing if this member has no such status
+   * @param ingestStatus the status of reading changes from the local Pound or kernel; an empty
+   *     placeholder if this member reports none
    */
   private record FarmOrTableRow(ScopeView scope, long recordCount, IngestStatusView ingestStatus) {}
 

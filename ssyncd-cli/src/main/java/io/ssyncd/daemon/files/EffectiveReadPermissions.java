@@ -21,9 +21,10 @@ final class EffectiveReadPermissions {
   static final int OTHERS = 04;
 
   /**
-   * Maps each directory to the users, besides the owner, who can enter it and all its ancestors. A
-   * value is a mask of the read bits {@link #GROUP} and {@link #OTHERS}. ANDing the mask with the
-   * mode of a file in that directory shows who can read the file.
+   * For each directory, whether the group and other users can enter the directory and all its
+   * ancestors. The value holds the read bits {@link #GROUP} and {@link #OTHERS} rather than execute
+   * bits. ANDing the value with the mode of a file in the directory therefore shows who can read
+   * the file.
    */
   private final Map<String, Integer> readBitsByDirectory = new HashMap<>();
 

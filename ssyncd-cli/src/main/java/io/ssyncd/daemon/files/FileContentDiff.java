@@ -92,8 +92,8 @@ final class FileContentDiff {
     } catch (CharacterCodingException e) {
       file.put("hidden", "binary");
     } catch (IOException e) {
-      // The contents are unavailable on this host, typically because they are another member's
-      // unpublished edits.
+      // This host cannot read one side of the diff. Typically that side is an unpublished edit,
+      // which exists only on another member.
       log.debug(
           "File set {}: cannot read the contents of {} for ssyncdctl files diff.",
           set.name(),

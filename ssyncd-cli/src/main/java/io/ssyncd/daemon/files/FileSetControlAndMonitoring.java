@@ -30,8 +30,8 @@ public final class FileSetControlAndMonitoring implements OptionalService {
   }
 
   /**
-   * Connects the file set service in {@code services} to the daemon. Close the member before
-   * closing the returned object.
+   * Finds the file set service among the member's services, and returns its control commands and
+   * monitoring. Closing the returned object also closes the service, so close the member first.
    *
    * @param services the member's services, one of which must implement {@link FileSets}
    */

@@ -74,7 +74,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
         new FileContentDiff(sets, set.set(), before, live, reveal ? 0 : readers);
     List<TreeDiff.Change> changes = TreeDiff.findChanges(before, live);
     // List the local files that cannot be published at present, such as files that are still being
-    // written. The comparison above misses changes to these files, because it uses their last
+    // written. TreeDiff.findChanges misses edits to these files, because "live" holds their last
     // replicated state instead of their state on disk.
     List<UnpublishablePath> withheld = sets.withheldPaths().getOrDefault(name, List.of());
     boolean equal = changes.isEmpty() && withheld.isEmpty();

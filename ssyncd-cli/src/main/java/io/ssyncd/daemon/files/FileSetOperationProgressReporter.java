@@ -42,9 +42,10 @@ final class FileSetOperationProgressReporter {
   }
 
   /**
-   * Rethrows an expected failure, so that the handler can report it to the client.
+   * Throws {@code cause} if it is an expected failure, such as a rejection or an I/O error, so that
+   * the handler can report it to the client. Any other cause is a bug.
    *
-   * @return for an unexpected failure (a bug), an IllegalStateException for the caller to throw
+   * @return an IllegalStateException that wraps the unexpected cause, for the caller to throw
    */
   private static IllegalStateException rethrowIfExpectedElseWrap(Throwable cause)
       throws FileSetRefusedException, LogUnavailableException {

@@ -22,8 +22,8 @@ import java.util.stream.Collectors;
  */
 public abstract class SingleFileSetHandler implements ControlHandler {
   /**
-   * Rejections that a retry may overcome: another change was published first, or files are still
-   * being written.
+   * The reasons for a rejection after which a retry may succeed: another change was published
+   * first, or files are still being written.
    */
   private static final Set<RefusalReason> RETRYABLE_REASONS =
       Set.of(RefusalReason.CONFLICT, RefusalReason.BUSY);

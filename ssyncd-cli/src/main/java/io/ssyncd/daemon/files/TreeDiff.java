@@ -17,7 +17,10 @@ import org.jspecify.annotations.Nullable;
 final class TreeDiff {
   private TreeDiff() {}
 
-  /** The old and new state of one path. A side is null if the path does not exist on that side. */
+  /**
+   * The old and new state of one path. {@code before} is null if the path was added, and {@code
+   * after} is null if the path was removed.
+   */
   record Change(@Nullable TreeEntry before, @Nullable TreeEntry after) {
     String path() {
       return Objects.requireNonNull(after == null ? before : after).path();
@@ -72,7 +75,10 @@ final class TreeDiff {
     return changes;
   }
 
-  /** Returns whether the entries have different attributes, or exactly one entry is null. */
+  /**
+   * Returns whether two states of a path differ, where null means that the path does not exist.
+   * Timestamps are ignored.
+   */
   static boolean entriesDiffer(@Nullable TreeEntry one, @Nullable TreeEntry other) {
     if (one == null || other == null) {
       return one != null || other != null;

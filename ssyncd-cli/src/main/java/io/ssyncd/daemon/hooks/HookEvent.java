@@ -27,7 +27,10 @@ public enum HookEvent {
   QUORUM_LOST,
   /** This member has reached a quorum, for the first time or after a loss. */
   QUORUM_BACK,
-  /** The catch-all hook, which runs on every change of the member's state or of the quorum. */
+  /**
+   * The catch-all event. It occurs whenever the member changes state, loses the quorum or reaches a
+   * quorum.
+   */
   ANY,
   /**
    * A dataset became writable on this member, so the applications that write to the dataset may

@@ -27,9 +27,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs hooks one at a time, in event order, on a dedicated thread so that a hook never blocks the
- * node. At most {@value #MAX_QUEUED_RUNS} runs are queued. On overflow the oldest run is dropped
- * with a warning, because the newest state matters most. Thread-safe.
+ * Runs the operator's hook programs one at a time, in event order. They run on a dedicated thread,
+ * so that a hook never blocks the member. At most {@value #MAX_QUEUED_RUNS} runs are queued. On
+ * overflow the oldest run is dropped with a warning, because the newest state matters most.
+ * Thread-safe.
  */
 public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCloseable {
   static final int MAX_QUEUED_RUNS = 64;

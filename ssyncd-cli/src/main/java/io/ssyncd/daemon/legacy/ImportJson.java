@@ -14,8 +14,8 @@ final class ImportJson {
   private ImportJson() {}
 
   /**
-   * Returns a failure code if any record was rejected or did not fit into the replicated state, so
-   * that the operator notices.
+   * Returns the exit code of an import. The code is {@link ExitCode#REFUSED} if any record was
+   * rejected or did not fit into the replicated state, so that the operator notices.
    */
   static int exitCode(ImportReport report) {
     boolean refused =

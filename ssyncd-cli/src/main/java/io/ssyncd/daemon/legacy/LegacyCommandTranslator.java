@@ -216,8 +216,8 @@ public final class LegacyCommandTranslator {
     }
 
     /**
-     * Returns whether all replication of the command's record kind (Pound sessions or xt_recent
-     * entries) was stopped before the command ran.
+     * Returns whether nothing of the command's record kind was being replicated before the command
+     * ran. The record kind is either Pound sessions or xt_recent entries.
      */
     boolean wasReplicationOfKindPreviouslyStopped() {
       return result.path("first").asBoolean();

@@ -65,7 +65,10 @@ final class LegacyControlSocket implements AutoCloseable {
     this.idleTimeout = idleTimeout;
   }
 
-  /** Starts a background task that creates the socket as soon as its path is free. */
+  /**
+   * Starts a periodic task that disconnects idle clients and creates the socket if it is missing.
+   * If the socket's path is occupied, the next run retries.
+   */
   LegacyControlSocket start() {
     ScheduledFuture<?> unused =
         thread.scheduleWithFixedDelay(
@@ -147,8 +150,8 @@ final class LegacyControlSocket implements AutoCloseable {
       } catch (ClosedChannelException e) {
         return;
       } catch (IOException e) {
-        // When file descriptors are exhausted, accept fails immediately and repeatedly, so limit
-        // the logging and back off.
+        // When file descriptors are exhausted, every accept fails immediately. Rate-limit the
+        // warning and pause, so that this loop neither floods the log nor spins.
         long failures = acceptFailures.toSay(System.nanoTime());
         if (failures > 0) {
           log.warn(

@@ -16,8 +16,8 @@ final class RecordKindSpecificMetrics {
   private RecordKindSpecificMetrics() {}
 
   /**
-   * Adds the metrics that Pound, xt_recent and nftables each define for themselves to the
-   * Prometheus scrape, sorted by name.
+   * Adds the metrics that are specific to Pound, xt_recent or nftables to a Prometheus scrape. The
+   * metrics are sorted by name.
    */
   static void addKindSpecificMetricsToScrape(
       List<NodeStatus.FeedStatus> farmAndTableStatuses, MetricsBuilder builder) {

@@ -52,9 +52,10 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
   /**
    * Creates a page whose charts stay empty until {@link #startRecordingChartSamples} is called.
    *
-   * @param host the configured listen host name or address
-   * @param now supplies the current cluster status
-   * @param sampleSource supplies the values to chart
+   * @param host the host part of the setting {@code metrics.listen}, which is accepted in the HTTP
+   *     {@code Host} header
+   * @param now supplies the current cluster status as JSON
+   * @param sampleSource supplies the current value of each chart series
    */
   public StatusPage(
       String host, Supplier<ObjectNode> now, Supplier<Map<List<String>, Long>> sampleSource) {

@@ -85,9 +85,9 @@ final class TimeSeriesHistory {
   }
 
   /**
-   * Creates a time series whose newest sample is {@code value}. Intervals before sampling began are
-   * marked as unknown. The other past intervals are set to 0, because the series did not exist
-   * then.
+   * Creates a time series whose newest sample is {@code value}. Earlier intervals are set to 0,
+   * because the series did not exist then. Intervals from before this history took its first sample
+   * are marked as unknown instead.
    */
   private int[] newSeriesEndingWith(long value) {
     int[] values = new int[STEPS];

@@ -46,7 +46,8 @@ public final class DetachedDaemonLauncher {
    *
    * @param socket the daemon's control socket
    * @param logFile the daemon's log file
-   * @param master whether to wait until the daemon is the leader
+   * @param master true if the daemon starts as the master of a pair; the launcher then waits until
+   *     the daemon is the leader
    * @param err receives messages for the operator
    */
   public DetachedDaemonLauncher(Path socket, Path logFile, boolean master, PrintStream err) {

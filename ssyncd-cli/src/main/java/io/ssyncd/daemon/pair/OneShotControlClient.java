@@ -20,7 +20,8 @@ import java.util.concurrent.TimeUnit;
 /** Sends a command without arguments to a local daemon's control socket and reads the result. */
 final class OneShotControlClient {
   /**
-   * A timeout is needed because a hung or suspended daemon accepts connections but never responds.
+   * How long to wait for a response. A hung or suspended daemon accepts connections but never
+   * responds.
    */
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
 

@@ -39,9 +39,9 @@ final class PairModeBackupStartup {
    */
   Optional<Settings> loadSettingsIfAlreadyJoined() throws PairModeStartupException {
     if (node.identity().isEmpty()) {
-      // Save the command-line options in the data directory before joining the cluster. At the next
-      // start, the presence of that file shows that the directory belongs to a member started with
-      // "ssyncd -M" or "ssyncd -B", and not with a configuration file.
+      // Save the command-line options to a file in the data directory before joining the cluster.
+      // At the next start, the file shows that the directory belongs to a member in pair mode
+      // ("ssyncd -M" or "ssyncd -B").
       node.savedOptions().write(node.options().dataDir());
       return Optional.empty();
     }

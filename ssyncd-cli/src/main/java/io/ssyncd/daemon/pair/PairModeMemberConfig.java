@@ -30,8 +30,9 @@ import java.util.TreeMap;
  * file). It merges the command line with the options that an earlier start saved in the data
  * directory.
  *
- * @param options the current command-line options
- * @param savedOptions the saved options, updated with the current ones
+ * @param options the options from this start's command line only
+ * @param savedOptions the options to save for the next start: those of earlier starts, updated with
+ *     {@code options}
  * @param identity the member and cluster that own the data directory; empty if there is no data
  * @param ownAddress this member's listen address
  * @param master the master's address; empty on the master

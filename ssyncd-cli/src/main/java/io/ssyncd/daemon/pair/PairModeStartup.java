@@ -25,9 +25,9 @@ public final class PairModeStartup {
   private static final Duration PREVIOUS_DAEMON_TIMEOUT = Duration.ofSeconds(10);
 
   /**
-   * How long a starting daemon waits for the previous daemon to unlock the data directory before
-   * pinging it. If the previous daemon responds, it is not shutting down, so the new daemon fails
-   * to start.
+   * How long a starting daemon waits for the data directory's lock before it pings the previous
+   * daemon. A response to the ping shows that the previous daemon is not shutting down. The new
+   * daemon then fails to start.
    */
   private static final Duration PING_PREVIOUS_DAEMON_AFTER = Duration.ofSeconds(2);
 
@@ -37,12 +37,13 @@ public final class PairModeStartup {
   private PairModeStartup() {}
 
   /**
-   * Determines this member's settings. On a backup member that has never joined the cluster, this
-   * method blocks until the master accepts the join request. Meanwhile it responds to {@code
+   * Determines this member's settings. On a backup that has never joined the cluster, this method
+   * blocks until the master accepts the join request. While blocked, it responds to {@code
    * ssyncdctl} on the control socket.
    *
-   * @param onControlSocketReady called when the control socket has been opened for that wait
-   * @return the settings, or empty if a quit command arrived during the wait
+   * @param onControlSocketReady called once a backup that is waiting to join has opened its control
+   *     socket
+   * @return the settings, or empty if a quit command arrived before the backup could join
    * @throws PairModeStartupException if the options or the data directory do not allow the member
    *     to start
    */

@@ -25,9 +25,9 @@ import java.util.function.Function;
 
 /**
  * The command-line options of earlier starts in pair mode (two members without a configuration
- * file), saved in the file {@code pair} in the data directory. They are saved because a failover
- * script restarts the daemon with only {@code ssyncd -d -M -p 9999}, and does not repeat the other
- * options.
+ * file). They are saved because a failover script restarts the daemon with only {@code ssyncd -d -M
+ * -p 9999}, and does not repeat the other options. They are stored in the data directory, in a file
+ * named "pair".
  *
  * @param master the master's last address, as {@code host:port}
  * @param bind this member's address, if one was given

@@ -36,7 +36,9 @@ final class ClusterSection {
     this.warnings = warnings;
   }
 
-  /** Returns the free space, in bytes, that the Raft log's disk must have for the node to run. */
+  /**
+   * Returns the free space, in bytes, that the Raft log's disk must have for this member to run.
+   */
   long minFreeBytes() {
     return minFree;
   }
@@ -45,8 +47,8 @@ final class ClusterSection {
    * Reads and validates the configuration section {@code cluster}.
    *
    * @param memberName this member's name
-   * @return empty if the name is not in the member list, in which case a configuration error has
-   *     been recorded
+   * @return the Raft log's settings, or empty if {@code memberName} is not in the member list. In
+   *     that case a configuration error has been recorded.
    */
   Optional<LogConfig> read(
       ConfigSection cluster, ConfigSection rootSection, String memberName, Path dataDir) {

@@ -37,8 +37,8 @@ class ConfigReferenceKeyRecorder {
   private final List<String> sections = new ArrayList<>();
 
   /**
-   * Records that the parser looked up a configuration key. A type that was recorded earlier for the
-   * key is kept.
+   * Records that the parser looked up a configuration key, without recording a type or default.
+   * Does nothing if the key has already been recorded.
    */
   final void recordKeyIfNotYetKnown(String path) {
     if (!keys.containsKey(path)) {

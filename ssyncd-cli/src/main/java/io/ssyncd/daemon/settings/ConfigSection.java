@@ -28,9 +28,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One section of the configuration file, read key by key. The section tracks the keys that were
- * read, so that {@link #reportUnknownKeys()} can report unknown keys. Errors are collected rather
- * than thrown, so that one run shows all errors.
+ * One section of the configuration file. The section remembers which keys were read, and {@link
+ * #reportUnknownKeys()} reports all other keys as unknown. Errors are collected rather than thrown,
+ * so that the operator sees all errors at once.
  */
 final class ConfigSection implements KindSettings {
   private final String path;
@@ -53,8 +53,8 @@ final class ConfigSection implements KindSettings {
   private final Set<String> known = new LinkedHashSet<>();
 
   /**
-   * The subsections opened so far, by key. They are reused because each instance tracks which of
-   * its keys were read, in order to report the unread keys as unknown.
+   * The subsections opened so far, by key. Each subsection must have only one instance, because the
+   * instance remembers which keys were read. A second instance would report those keys as unknown.
    */
   private final Map<String, ConfigSection> sections = new LinkedHashMap<>();
 
@@ -78,9 +78,10 @@ final class ConfigSection implements KindSettings {
   /**
    * Returns the section that represents the whole file.
    *
-   * @param object the configuration after substitutions
-   * @param unresolved the configuration before substitutions
-   * @param keyRecorder records the keys that are read
+   * @param object the configuration with HOCON substitutions resolved
+   * @param unresolved the configuration as written, which supplies the line numbers for error
+   *     messages
+   * @param keyRecorder records the keys that are read, for the generated configuration reference
    * @param values receives the effective value of each key
    */
   static ConfigSection root(
@@ -170,8 +171,8 @@ final class ConfigSection implements KindSettings {
   }
 
   /**
-   * Returns the text, and records an error if the key is set to an empty string, as can happen with
-   * an unset variable.
+   * Returns {@code text} unchanged, and records an error if the key is set to an empty string. An
+   * unset variable in the configuration file can produce such a value.
    */
   private String checkNotSetToEmptyString(String key, String text) {
     if (text.isEmpty() && has(key)) {
@@ -360,8 +361,9 @@ final class ConfigSection implements KindSettings {
     try {
       return read.get();
     } catch (ConfigException e) {
-      // The exception message has the form "FILE: LINE: v ...". Strip that prefix, because this
-      // class adds its own location.
+      // The exception message has the form "FILE: LINE: v ...", where "v" is the dummy key under
+      // which valueAsConfig wraps the value. Strip that prefix, because addProblem adds the real
+      // location and key.
       String message = String.valueOf(e.getMessage());
       int at = message.indexOf(": v ");
       String what = at >= 0 ? message.substring(at + 4) : message.replaceFirst("^.*?: \\d+: ", "");
@@ -392,8 +394,8 @@ final class ConfigSection implements KindSettings {
     try {
       return unresolved == null ? null : unresolved.get(key);
     } catch (ConfigException.NotResolved e) {
-      // The whole section is a HOCON substitution such as ${other}, so the file has no line for
-      // this key here. Returning null makes the caller report the key's line in the referenced
+      // The whole section is a HOCON substitution such as ${other}, so the key is written only in
+      // the section "other". Return null, so that the caller reports the key's line number in that
       // section.
       return null;
     }

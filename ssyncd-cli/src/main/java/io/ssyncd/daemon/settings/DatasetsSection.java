@@ -30,9 +30,9 @@ final class DatasetsSection {
   /**
    * Reads and validates the configuration section {@code data}.
    *
-   * @param clusterConfig the cluster configuration; null if this node is not in the member list,
-   *     which has already been recorded as an error
-   * @param reservedPaths the paths already used by the daemon's own files and by file sets
+   * @param clusterConfig the settings from the section {@code cluster}; null if this member is
+   *     missing from the member list, an error that has already been recorded
+   * @param reservedPaths rejects paths that overlap with the daemon's own files or with a file set
    */
   static DatasetReplicationConfig read(
       ConfigSection data,

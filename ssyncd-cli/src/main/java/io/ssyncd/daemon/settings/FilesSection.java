@@ -32,8 +32,8 @@ final class FilesSection {
   /**
    * Creates a reader for the configuration section {@code files}.
    *
-   * @param log the cluster configuration; null if this node is not in the member list, which has
-   *     already been recorded as an error
+   * @param log the settings from the section {@code cluster}; null if this member is missing from
+   *     the member list, an error that has already been recorded
    * @param warnings receives warnings about valid but risky settings
    */
   FilesSection(

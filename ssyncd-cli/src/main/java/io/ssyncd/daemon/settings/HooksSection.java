@@ -9,7 +9,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Reads the configuration section {@code hooks}, which names the programs to run when the node's
+ * Reads the configuration section {@code hooks}, which names the programs to run when this member's
  * state changes.
  */
 final class HooksSection {

@@ -40,9 +40,9 @@ public final class HostLookup {
           .completeOnTimeout(Result.TIMED_OUT, TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
 
   /**
-   * The outcome of a lookup.
+   * The outcome of a DNS lookup.
    *
-   * @param address the address that the member would use; empty if the name is unknown or the
+   * @param address the address that the host name resolves to; empty if the name is unknown or the
    *     lookup timed out
    */
   public record Result(Optional<InetAddress> address, boolean timedOut) {

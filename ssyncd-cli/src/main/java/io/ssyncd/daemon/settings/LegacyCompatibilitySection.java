@@ -19,9 +19,9 @@ final class LegacyCompatibilitySection {
   private LegacyCompatibilitySection() {}
 
   /**
-   * Reads and validates the legacy settings.
+   * Reads and validates the settings for compatibility with the C++ ssyncd.
    *
-   * @param log the cluster configuration, or null if that configuration is invalid
+   * @param log the settings from the section {@code cluster}, or null if that section is invalid
    * @param warnings receives warnings about valid but risky settings
    */
   static Settings.Legacy read(

@@ -15,13 +15,18 @@ import java.util.TreeMap;
 
 /**
  * The settings that the configuration sections {@code http}, {@code recent} and {@code nft} have in
- * common. Standby sync is a follower's continuous writing of replicated records to its Pound or
- * kernel.
+ * common.
  *
- * @param feeds the farms or tables that are replicated without a {@code start} command
- * @param maxRecords the maximum number of replicated records for this section
- * @param continuousStandbySync whether standby sync is enabled by default
- * @param standbySyncOverrides per-farm overrides of whether standby sync is enabled
+ * <p>Three of them control standby sync, in which a follower continuously writes replicated records
+ * to its Pound or kernel.
+ *
+ * @param feeds the farms or tables that are replicated automatically, without {@code ssyncdctl
+ *     start}
+ * @param maxRecords the maximum number of replicated records of this kind
+ * @param continuousStandbySync whether standby sync is enabled for farms or tables that have no
+ *     override
+ * @param standbySyncOverrides whether standby sync is enabled, for each farm that has its own
+ *     setting
  * @param standbySyncInterval the minimum interval between two standby sync writes
  */
 record RecordKindSection(

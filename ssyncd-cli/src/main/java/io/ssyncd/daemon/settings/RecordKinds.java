@@ -35,7 +35,8 @@ public final class RecordKinds {
    */
   public interface Reader {
     /**
-     * Reads the section. Errors must be recorded in the section, not thrown.
+     * Reads the record kind's configuration section, and returns the factory that gives access to
+     * its records. Errors must be recorded in {@code section}, not thrown.
      *
      * @param maxRecords the maximum number of replicated records of this kind
      * @param data the daemon's data directory, in which the record kind may create a subdirectory

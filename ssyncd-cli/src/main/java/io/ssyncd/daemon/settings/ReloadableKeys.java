@@ -20,8 +20,13 @@ public final class ReloadableKeys {
 
   /**
    * Returns a regular expression that matches the replication settings that can be reloaded without
-   * a restart. These are the keys below {@code follower}, {@code cluster.members}, and the section
-   * of each record type, such as {@code http}.
+   * a restart. These are all keys in the following sections:
+   *
+   * <ul>
+   *   <li>{@code follower};
+   *   <li>{@code cluster.members};
+   *   <li>the section of each record kind, such as {@code http}.
+   * </ul>
    */
   public static String regexForReloadableReplicationKeys() {
     return RecordKinds.readersByKind().keySet().stream()
@@ -30,8 +35,8 @@ public final class ReloadableKeys {
   }
 
   /**
-   * Returns a regular expression for the reloadable keys of a file set that existed when the daemon
-   * started.
+   * Returns a regular expression that matches the keys of one file set that can be reloaded without
+   * a restart. The file set must have been configured when the daemon started.
    */
   public static String regexForReloadableKeysOfFileSet(String name) {
     return Pattern.quote(ConfigUtil.joinPath("files", "sets", name))

@@ -51,8 +51,8 @@ final class ReplicatedPathValidator {
   private final Map<String, Path> protectedFiles = new TreeMap<>();
 
   /**
-   * The replicated directories that have passed validation. Each map key describes the directory in
-   * error messages.
+   * The replicated directories that have passed validation. A directory that is validated later
+   * must not overlap with them. Each map key is the directory's description for error messages.
    */
   private final Map<String, Path> reservedPaths = new LinkedHashMap<>();
 
@@ -110,7 +110,7 @@ final class ReplicatedPathValidator {
    * validated later cannot overlap with it. Returns an error message, or empty if the path is
    * valid.
    *
-   * @param name describes the directory in error messages, after the words "overlaps with"
+   * @param name the directory's description for error messages, such as "the path of file set X"
    * @param programs the programs that ssyncd runs for this directory, by configuration key; the
    *     directory must not contain them
    */

@@ -21,11 +21,12 @@ import java.util.TreeMap;
 /**
  * The validated contents of the configuration file.
  *
- * @param node the settings of the replication node
- * @param minFreeBytes the free space that the Raft log's disk must have for the node to run
+ * @param node this member's settings for the Raft log and for record replication
+ * @param minFreeBytes the free space that the Raft log's disk must have for the member to run
  * @param control the settings of the socket that {@code ssyncdctl} connects to
- * @param kinds the endpoint factory of each record kind
- * @param hooks the programs to run when the node's state changes
+ * @param kinds for each record kind, the factory that gives access to its records in Pound or the
+ *     kernel
+ * @param hooks the programs to run when the member's state changes
  * @param metrics the listen address for Prometheus; empty for {@code off}
  * @param legacy the settings for compatibility with the C++ ssyncd
  * @param files the file sets; empty without a section {@code files}
@@ -56,7 +57,9 @@ public record Settings(
     values = Collections.unmodifiableSortedMap(unprefixedValues);
   }
 
-  /** Returns a copy of these settings with the node configuration and the warnings replaced. */
+  /**
+   * Returns a copy of these settings in which {@link #node()} and {@link #warnings()} are replaced.
+   */
   public Settings with(NodeConfig other, List<Warning> newWarnings) {
     return new Settings(
         other,
@@ -103,8 +106,9 @@ public record Settings(
   }
 
   /**
-   * Returns the endpoint factory of a configured record kind, selected by the factory's class. The
-   * legacy compatibility code uses this method to find the Pound and xt_recent settings.
+   * Returns the configured endpoint factory of the given class. Each record kind has one such
+   * factory, which gives access to its records in Pound or the kernel. The legacy compatibility
+   * code calls this method to find the Pound and xt_recent settings.
    */
   public <T extends EndpointFactory> T kind(Class<T> type) {
     return kinds.stream().filter(type::isInstance).map(type::cast).findFirst().orElseThrow();

@@ -20,9 +20,10 @@ import java.util.stream.Collectors;
  */
 public final class SettingsReference {
   /**
-   * A sample configuration that is parsed to discover all keys, so it contains each section once.
-   * Capitals stand for names that the operator chooses, and the paths need not exist. The sections
-   * {@code http}, {@code recent} and {@code nft} are in separate resource files.
+   * A sample configuration that is parsed to discover all keys. It contains each section once,
+   * except {@code http}, {@code recent} and {@code nft}, which are in separate resource files.
+   * Upper-case words are placeholders for names that the operator chooses. The paths need not
+   * exist.
    */
   private static final String SAMPLE_CONFIG =
       """

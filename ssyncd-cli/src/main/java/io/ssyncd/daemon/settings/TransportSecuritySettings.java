@@ -127,9 +127,9 @@ final class TransportSecuritySettings {
       ConfigSection cluster,
       boolean tlsSectionPresent,
       SortedMap<String, LogConfig.MemberAddress> members) {
-    // Without the section cluster.tls, the configuration is valid only if all members resolve to
-    // loopback addresses. In that case, wait for DNS without a timeout, because a slow lookup would
-    // otherwise make a valid configuration fail.
+    // If the section cluster.tls is missing, wait for DNS without a timeout. Such a configuration
+    // is valid only if all members resolve to loopback addresses, so a lookup that timed out would
+    // make a valid configuration fail.
     boolean loopback =
         areAllMembersOnLoopback(
             members,

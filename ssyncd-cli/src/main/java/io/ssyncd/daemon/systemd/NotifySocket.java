@@ -31,7 +31,9 @@ final class NotifySocket implements Closeable {
   private final UnixDatagramChannel channel;
 
   /**
-   * @param address the value of {@code NOTIFY_SOCKET}
+   * Opens a socket for sending notifications to systemd.
+   *
+   * @param address the value of the environment variable {@code NOTIFY_SOCKET}
    * @throws IOException if the address is invalid or no socket can be opened
    */
   NotifySocket(String address) throws IOException {

@@ -61,7 +61,10 @@ public final class SystemdNotifier implements AutoCloseable {
       return new DaemonStatusReport(/* ready= */ true, /* alive= */ true, text);
     }
 
-    /** Reports a daemon whose threads are stuck, so that the watchdog restarts it. */
+    /**
+     * Returns the status of a daemon whose threads are stuck. This status stops the watchdog
+     * keep-alives, so that systemd restarts the daemon.
+     */
     public static DaemonStatusReport stalled(String text) {
       return new DaemonStatusReport(/* ready= */ false, /* alive= */ false, text);
     }

@@ -115,8 +115,8 @@ record DatasetCatalogue(
 
   /**
    * Returns whether the snapshot was taken but has not been committed to the Raft log. Such a
-   * snapshot has the same epoch as this catalogue, and is newer than every snapshot in the
-   * catalogue.
+   * snapshot is newer than every snapshot in this catalogue, and was taken during the same
+   * leadership (epoch) in which the catalogue was written.
    */
   boolean isSnapshotNotYetInRaftLog(GenerationName name) {
     return name.epoch() == epoch && name.number() > newestGeneration().name().number();
@@ -141,9 +141,11 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns a copy of this catalogue that records two snapshots for one member: the newest one that
-   * the member has received in full, and the one that the leader now offers for transfer. The
-   * member's replica is recorded as not diverged.
+   * Returns a copy of this catalogue in which the given member's replica is recorded as not
+   * diverged, with the given snapshots.
+   *
+   * @param newestComplete the newest snapshot that the member has received in full
+   * @param offeredGeneration the snapshot that the leader now offers to the member for transfer
    */
   DatasetCatalogue withUpdatedReplicaState(
       String member,

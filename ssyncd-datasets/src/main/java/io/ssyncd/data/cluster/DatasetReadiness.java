@@ -15,8 +15,8 @@ final class DatasetReadiness {
   private final LocalDatasetState state;
 
   /**
-   * Checks the age of the local replica. Callers must synchronize on this object, because it is not
-   * thread-safe.
+   * Checks the age of the local replica. It is not thread-safe, so use it only inside {@code
+   * synchronized (ageCheck)}.
    */
   private final ReplicaAgeCheck ageCheck;
 

@@ -50,14 +50,9 @@ final class DatasetReplicaUpdater {
   }
 
   /**
-   * Returns whether the last replication cycle failed in one of two steps:
-   *
-   * <ul>
-   *   <li>moving data away from the location where applications use the dataset;
-   *   <li>rolling back a diverged replica.
-   * </ul>
-   *
-   * <p>A failover to this member needs the same steps, so it would fail too.
+   * Returns whether the last replication cycle failed to move data away from the location that
+   * applications use, or failed to roll back a diverged replica. A failover to this member needs
+   * both steps, so it would fail too.
    */
   boolean hasFailedToClearLivePathOrRollBack() {
     return livePathBlocked;

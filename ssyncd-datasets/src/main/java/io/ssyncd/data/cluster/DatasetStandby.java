@@ -54,11 +54,11 @@ final class DatasetStandby {
   }
 
   /**
-   * Updates this member's replica immediately, at an operator's request. Pulls the newest snapshot
-   * that the Raft log lists.
+   * Pulls the newest snapshot that the Raft log lists into this member's replica immediately, at an
+   * operator's request.
    *
-   * @param scheduleCycle schedules a regular replication cycle. That cycle runs after this method
-   *     returns, because both use the dataset's thread.
+   * @param scheduleCycle schedules a regular replication cycle. The cycle starts only after this
+   *     method returns, because it runs on the same thread.
    */
   Generation updateReplicaOnOperatorRequest(Runnable scheduleCycle) throws IOException {
     cluster.awaitCommittedEntriesApplied();

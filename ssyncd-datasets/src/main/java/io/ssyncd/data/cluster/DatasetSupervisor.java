@@ -42,8 +42,8 @@ final class DatasetSupervisor {
   private static final long TICK_MS = 100;
 
   /**
-   * The timeout for each of the two phases of a leadership transfer: the successor first catches
-   * up, and then makes the datasets writable.
+   * The timeout for each phase of a leadership transfer. In the first phase, the successor's
+   * replicas catch up. In the second, the successor makes the datasets writable.
    */
   private static final Duration HANDOVER_TIMEOUT = Duration.ofSeconds(60);
 
@@ -200,8 +200,8 @@ final class DatasetSupervisor {
       try {
         // Cancel the leadership transfer if this snapshot reveals a new mount or subvolume inside
         // the dataset. Nested mounts and subvolumes are not replicated, so the successor would lack
-        // their data. The successor's readiness was checked before this snapshot, so that check
-        // missed the problem.
+        // their data. The earlier check of the successor's readiness covered only those that were
+        // already known.
         if (takeSnapshotOnLeader(set).hasUnreplicatedMountsOrSubvolumes() && !knownIncomplete) {
           throw DatasetException.refused(
               "The handover was cancelled, because dataset "

@@ -7,14 +7,14 @@ package io.ssyncd.data.cluster;
  */
 enum DatasetSyncUrgency {
   /**
-   * The mode of periodic replication, which pauses while free space is below {@code data.min-free}.
-   * A snapshot may miss the last few seconds of writes.
+   * Used for periodic replication. Replication pauses while free space is below {@code
+   * data.min-free}, and a snapshot may miss the last few seconds of writes.
    */
   ROUTINE,
 
   /**
-   * The mode for an operator's request or a leadership transfer. The snapshot includes all writes
-   * so far, and is taken or pulled even if free space is below {@code data.min-free}.
+   * Used for an operator's request or a leadership transfer. The snapshot includes all writes so
+   * far. It is taken or pulled even if free space is below {@code data.min-free}.
    */
   FORCED
 }

@@ -96,9 +96,9 @@ final class DatasetTakeover {
             ? local.findLastGenerationTakenAsLeader(catalogue)
             : findNewestLocalGeneration();
     if (newestLocal == null) {
-      // This member has no replica, so it needs a slow full transfer. Pull the data now, while the
-      // previous leader may still be serving the dataset. Pulling it after the handover request
-      // would lengthen the outage.
+      // This member has no replica, so it needs a slow full transfer. Do that transfer before
+      // asking the previous leader to take the dataset offline, so that the transfer does not
+      // lengthen the outage.
       pullNewestSnapshotFromPeers();
     }
     if (!wasWritableOnThisMember) {

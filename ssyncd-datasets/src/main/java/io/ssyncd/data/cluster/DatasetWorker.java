@@ -256,8 +256,8 @@ final class DatasetWorker {
       state.failure = e;
       failures.increment();
       retryDelay.increase();
-      // Wait longer after a full disk, because space is freed slowly and each retry would fill the
-      // disk again.
+      // If the disk is full, skip the gradual backoff and wait for at least the maximum retry
+      // delay. Space is freed slowly, and each retry would fill the disk again.
       return DatasetException.reasonOf(e) == FailureReason.FULL
           ? MAX_RETRY_DELAY.plusNanos(System.nanoTime() - began)
           : retryDelay.currentDelay();
@@ -305,17 +305,17 @@ final class DatasetWorker {
   private void recoverDiskAndCheckForUsableCopy() throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     try {
-      // Check the host's requirements in every cycle on a standby or after a failure. An idle
-      // standby runs no other command that would reveal a missing disk or a missing zfs or btrfs
-      // program.
+      // A standby checks the host's requirements in every cycle. While idle, it runs no other
+      // command that would reveal a missing disk, or a missing zfs or btrfs program. The leader
+      // also checks them after a failure.
       if (state.liveEpoch == 0 || state.failure != null) {
         local.disk.checkHostRequirements();
       }
       local.disk.recoverInterruptedOperations(catalogue.epoch());
-      // This member has usable data if it has the writable dataset or a complete replica. The
-      // writable dataset must normally have the ID that the catalogue records. A different ID means
-      // that an operator replaced the dataset. The current leader accepts a different ID, so that
-      // it can stay leader until the operator runs "ssyncdctl data start --force".
+      // This member has usable data if it has a complete replica, or the writable dataset with the
+      // ID that the catalogue records. As an exception, the current leader accepts any ID. A
+      // different ID means that an operator replaced the dataset, and this member must be able to
+      // stay leader until the operator runs "ssyncdctl data start --force".
       String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveDatasetId() : null;
       state.hasData =
           (id != null

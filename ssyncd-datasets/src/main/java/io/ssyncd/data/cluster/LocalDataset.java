@@ -75,8 +75,8 @@ final class LocalDataset {
         findUncommittedGeneration(catalogue, held).orElse(catalogue.newestGeneration());
     Generation same =
         new Generation(last.snapshot(), last.takenMs(), nowMs, last.totalWrittenBytes());
-    // Check whether the previous snapshot still covers the whole dataset on this disk. It no longer
-    // does if a child dataset has been renamed or destroyed since the snapshot was taken.
+    // Check whether the previous snapshot is still complete on this disk. It becomes incomplete
+    // when one of its child datasets is renamed or destroyed.
     boolean complete = held.contains(last.snapshot());
     if (complete
         && mode == DatasetSyncUrgency.ROUTINE
@@ -134,9 +134,9 @@ final class LocalDataset {
   }
 
   /**
-   * Takes offline whichever dataset is at the location that applications use. If it is the
-   * replicated dataset, saves its latest changes in a local-only snapshot and turns it into a
-   * replica.
+   * Takes the dataset at the live location (where applications use the data) offline. If it is the
+   * replicated dataset, this method saves its latest changes in a local-only snapshot and turns it
+   * into a replica. An unrelated dataset is kept for the operator as a preserved copy instead.
    */
   void takeLiveDatasetOffline(DatasetCatalogue catalogue) throws IOException {
     if (disk.liveDatasetId() == null) {
@@ -144,8 +144,8 @@ final class LocalDataset {
     }
     disk.makeUnavailableToApplications(catalogue.epoch());
     if (disk.liveDatasetId()
-        // A null ID means that the dataset was not the replicated one, so the call above turned it
-        // into a preserved copy. Only the replicated dataset needs a final snapshot.
+        // If no live dataset remains, makeUnavailableToApplications found an unrelated dataset and
+        // turned it into a preserved copy. Only the replicated dataset needs a final snapshot.
         != null) {
       List<DatasetSnapshot> held = disk.snapshots();
       GenerationName last =
@@ -246,8 +246,8 @@ final class LocalDataset {
   }
 
   /**
-   * Throws if the free disk space is below {@code data.min-free}, so that the caller adds no
-   * snapshot. Before throwing, deletes one old snapshot to free space.
+   * Checks that there is enough free disk space to add a snapshot. If free space is below {@code
+   * data.min-free}, deletes one old snapshot to free space, and then throws.
    *
    * @param reachable tests whether a member is reachable; the snapshots that reachable members need
    *     for incremental transfers are kept

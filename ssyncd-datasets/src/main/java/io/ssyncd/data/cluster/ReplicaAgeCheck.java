@@ -27,14 +27,17 @@ final class ReplicaAgeCheck {
 
   private final Duration snapshotInterval;
 
-  /** The most recent intervals between the leader's commits for this dataset, oldest first. */
+  /**
+   * The most recent intervals between the leader's Raft commits that added or confirmed a snapshot
+   * of this dataset, oldest first.
+   */
   private final Deque<Long> gapsNanos = new ArrayDeque<>();
 
   private String leader = "";
 
   /**
    * The dataset's newest snapshot according to the Raft log. In every snapshot interval, the leader
-   * either commits a new snapshot or confirms that this one is still current.
+   * commits either a new snapshot or a confirmation that the data has not changed since this one.
    */
   private @Nullable Generation confirmed;
 
@@ -106,9 +109,9 @@ final class ReplicaAgeCheck {
       outdated = held.name();
       behindNanos = nowNanos;
       progressNanos = nowNanos;
-      // Compare the snapshots' timestamps only if the replica is at least two snapshots behind. Two
-      // consecutive snapshots may come from different leaders, so a large gap between their
-      // timestamps may show a clock difference instead of a lag.
+      // Measure the lag by the snapshots' timestamps only if the replica is at least two snapshots
+      // behind. If it is only one behind, a large gap need not be a lag: the two snapshots may come
+      // from different leaders whose clocks differ.
       tooOld =
           newest.name().number() - held.name().number() > 1
               && newest.lastConfirmedCurrentMs() - held.lastConfirmedCurrentMs()

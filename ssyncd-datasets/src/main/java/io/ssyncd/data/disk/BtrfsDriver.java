@@ -113,8 +113,8 @@ final class BtrfsDriver implements DatasetDriver {
               + " is a mount point, which ssyncd cannot rename. Mount its parent subvolume"
               + " instead");
     }
-    // "btrfs filesystem df" serves only as a check, because it fails on any other type of file
-    // system.
+    // Check that the file system is btrfs. This command fails on any other file system, and its
+    // output is not needed.
     btrfs.run("filesystem", "df", liveParent.toString());
   }
 
@@ -225,9 +225,9 @@ final class BtrfsDriver implements DatasetDriver {
     snapshotInfoCache.remove(name);
     lastTaken = null;
     if (readSubvolumeInfo(writableSubvolumePath()).hasReceivedUuid()) {
-      // This subvolume has a "received UUID", which btrfs receive sets. That UUID must identify
-      // only one snapshot, but a snapshot that is created read-only would inherit it. A writable
-      // snapshot does not inherit it, so create a writable snapshot and then make it read-only.
+      // btrfs receive has set a "received UUID" on this subvolume. No two snapshots may share that
+      // UUID, but every snapshot that is created read-only would inherit it. A writable snapshot
+      // does not inherit it, so create a writable snapshot and then make it read-only.
       createSnapshotAtomically(
           name,
           () -> {

@@ -138,11 +138,11 @@ final class BtrfsPreservedCopies {
   }
 
   /**
-   * Removes a tree depth first, without following symbolic links, and collects the paths of its
-   * subvolumes.
+   * Deletes a directory tree depth first, without following symbolic links.
    *
-   * @param deletePlainFiles false inside a subvolume, because deleting the subvolume also deletes
-   *     its plain files
+   * @param deletePlainFiles whether to delete files one by one. It is false inside a subvolume,
+   *     because deleting the subvolume also deletes its files.
+   * @param foundSubvolumePaths receives the paths of the subvolumes in the tree
    */
   private void deleteRecursively(
       Path path,
@@ -177,9 +177,10 @@ final class BtrfsPreservedCopies {
   }
 
   /**
-   * Returns a hidden path next to the writable subvolume. A preserved copy is stored at this path
-   * if its data cannot be moved into {@code copies}, because that directory is in another
-   * subvolume. {@code copies} then holds a symbolic link to the hidden path.
+   * Returns a hidden path next to the writable subvolume, as an alternative location for a
+   * preserved copy. Preserved copies normally move to the directory {@link #copies}, but files
+   * cannot be renamed across subvolumes. In that case they move to the hidden path, and {@link
+   * #copies} holds a symbolic link to it.
    */
   private Path fallbackPathForPreservedCopy(Path preservedCopyPath) {
     return live.resolveSibling("." + preservedCopyPath.getFileName());

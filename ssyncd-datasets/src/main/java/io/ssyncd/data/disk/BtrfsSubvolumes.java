@@ -57,9 +57,9 @@ final class BtrfsSubvolumes {
     String receivedUuid = field.apply("Received UUID");
     boolean received = !receivedUuid.equals("-");
     long created = Long.parseLong(field.apply("Gen at creation"));
-    // "Receive transid" shows whether the "Received UUID" was inherited from a source subvolume. If
-    // it was, that transaction is older than the one that created this subvolume. The value may be
-    // null, because btrfs-progs before 5.14.2 does not print it.
+    // "Receive transid" is the btrfs transaction that set the "Received UUID". If that transaction
+    // predates this subvolume, the UUID was inherited from a source subvolume. The field may be
+    // missing, because btrfs-progs before 5.14.2 does not print it.
     String receivedIn = fields.get("Receive transid");
     return new Subvolume(
         Long.parseLong(field.apply("Subvolume ID")),
@@ -76,8 +76,8 @@ final class BtrfsSubvolumes {
     if (lines.isEmpty()) {
       return lines;
     }
-    // Both "subvolume list" and "subvolume show" print paths relative to the top of the file
-    // system.
+    // "subvolume list" prints paths relative to the top of the file system. "subvolume show" prints
+    // this subvolume's path in the same form, so use it as the prefix to strip.
     String own = btrfs.run("subvolume", "show", subvolume.toString()).get(0) + "/";
     return lines.stream()
         .map(line -> line.replaceFirst(".*? path (" + Pattern.quote(own) + ")?", ""))

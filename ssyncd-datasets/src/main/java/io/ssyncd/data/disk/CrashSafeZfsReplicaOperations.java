@@ -26,9 +26,9 @@ final class CrashSafeZfsReplicaOperations {
   private static final Logger log = LoggerFactory.getLogger(CrashSafeZfsReplicaOperations.class);
 
   /**
-   * The ZFS property that marks a former replica, which was replaced as a whole and is kept for the
-   * operator. Its value is {@link #LATEST} on the most recently replaced replica, and {@link
-   * #EARLIER} on the others.
+   * The ZFS property that marks a preserved copy (data kept for the operator) as an entire former
+   * replica. Its value is {@link #LATEST} on the newest such copy, and {@link #EARLIER} on the
+   * others.
    */
   private static final String REPLACED_PROPERTY = "ssyncd:replaced";
 
@@ -49,7 +49,7 @@ final class CrashSafeZfsReplicaOperations {
 
   /**
    * Rolls the replica back to the given snapshot without losing newer data. The current replica is
-   * kept as a backup (a preserved copy), and a clone of the snapshot becomes the new replica.
+   * kept for the operator as a preserved copy, and a clone of the snapshot becomes the new replica.
    */
   void preserveReplicaAndReplaceItWithClone(GenerationName targetSnapshot, long epoch)
       throws IOException {
@@ -58,8 +58,8 @@ final class CrashSafeZfsReplicaOperations {
   }
 
   /**
-   * Renames the entire replica to a backup (a preserved copy), and marks that backup as the newest
-   * former replica.
+   * Keeps the entire replica for the operator, by renaming it to a preserved copy. Marks that copy
+   * as the newest former replica.
    */
   void preserveEntireReplica(long epoch) throws IOException {
     for (String earlier : listPreservedCopiesOfEntireReplicas()) {
@@ -86,8 +86,8 @@ final class CrashSafeZfsReplicaOperations {
   }
 
   /**
-   * Returns the datasets in the newest backup that {@link #preserveEntireReplica} made, or an empty
-   * list if there is none.
+   * Returns the datasets in the newest preserved copy that {@link #preserveEntireReplica} made, or
+   * an empty list if there is none.
    */
   List<ZfsDatasetInfo> listDatasetsOfLastPreservedReplica() throws IOException {
     for (String dataset : listPreservedCopiesOfEntireReplicas()) {
@@ -99,10 +99,11 @@ final class CrashSafeZfsReplicaOperations {
   }
 
   /**
-   * Renames the received datasets of a snapshot generation to their final paths in the replica, and
-   * moves all other datasets out of the replica.
+   * Renames the datasets that belong to a received snapshot to their final paths in the replica.
+   * Moves all other datasets out of the replica.
    *
-   * @param targetPaths maps each dataset's current name to its path in the replica
+   * @param name the name of the received snapshot
+   * @param targetPaths maps each dataset's current name to its final path in the replica
    */
   void renameReceivedDatasetsToFinalPaths(
       GenerationName name, Map<String, String> targetPaths, long epoch) throws IOException {
@@ -168,8 +169,8 @@ final class CrashSafeZfsReplicaOperations {
   }
 
   /**
-   * Moves a dataset out of the replica if its current path, or that of an ancestor, differs from
-   * the path that it must have in the received snapshot.
+   * Moves each misplaced dataset, with its descendants, out of the replica. A dataset is misplaced
+   * if the received snapshot has it at another path, or does not contain it.
    */
   private void moveDatasetsAtWrongPathsOutOfReplica(GenerationName name, long epoch)
       throws IOException {

@@ -15,12 +15,13 @@ import java.util.regex.Pattern;
 
 /**
  * Delays the deletion of a former leader's writable subvolume. A process may still be writing to
- * the subvolume, because ssyncd cannot detect every writer. btrfs would delete the subvolume
- * anyway, and those writes would be lost.
+ * the subvolume, because ssyncd cannot detect every writer. btrfs deletes a subvolume even while it
+ * is in use, so an immediate deletion would lose that process's writes.
  *
  * <p>The subvolume is therefore made read-only and renamed to {@code www.retired-TRANSACTION} for a
  * waiting period (the quarantine). Files that were already open can still be written. If that
- * happens during the quarantine, the subvolume becomes a preserved copy instead of being deleted.
+ * happens during the quarantine, the subvolume is kept for the operator as a preserved copy instead
+ * of being deleted.
  */
 final class DelayedSubvolumeDeleter {
   /**
@@ -59,12 +60,14 @@ final class DelayedSubvolumeDeleter {
   }
 
   /**
-   * Starts the waiting period (quarantine) that precedes the deletion of a subvolume. This method
-   * deletes nothing, not even subvolumes whose quarantine is over, because deletion would slow down
-   * a leadership transfer. {@link #deleteOrPreserveQuarantinedSubvolumes} deletes them later.
+   * Starts the waiting period (quarantine) that precedes the deletion of a subvolume. If the
+   * subvolume may hold data that its last snapshot lacks, it becomes a preserved copy instead.
    *
-   * @param lastSnapshotTransactionId the btrfs transaction of the subvolume's last snapshot; 0 if
-   *     unknown
+   * <p>This method deletes nothing, because deletion would slow down a leadership transfer. {@link
+   * #deleteOrPreserveQuarantinedSubvolumes} later deletes the subvolumes whose quarantine is over.
+   *
+   * @param lastSnapshotTransactionId the btrfs transaction ID of the subvolume's last snapshot; 0
+   *     if unknown
    * @param nfsExportTableFile the export table of the kernel's NFS server
    */
   void queueForDelayedDeletionOrPreserve(
@@ -89,9 +92,10 @@ final class DelayedSubvolumeDeleter {
   }
 
   /**
-   * Deletes or preserves each formerly writable subvolume that is in quarantine. A subvolume that
-   * has changed since its last snapshot becomes a preserved copy. An unchanged one is deleted once
-   * its quarantine is over, or once a newer subvolume is in quarantine.
+   * Checks each formerly writable subvolume that is awaiting deletion (in quarantine). A subvolume
+   * that has changed since its last snapshot is kept for the operator as a preserved copy. An
+   * unchanged one is deleted once its waiting period is over, or once a newer subvolume awaits
+   * deletion too.
    */
   void deleteOrPreserveQuarantinedSubvolumes(long epoch) throws IOException {
     SortedMap<Long, Path> all = new TreeMap<>();
@@ -128,8 +132,8 @@ final class DelayedSubvolumeDeleter {
   }
 
   /**
-   * Returns the reasons why the last snapshot may lack some of the subvolume's data, such as nested
-   * subvolumes or active writers.
+   * Returns the reasons why deleting the subvolume could lose data that its last snapshot lacks.
+   * Examples are nested subvolumes and processes that may still write to it.
    */
   private List<String> findReasonsNotToDelete(Path subvolume) throws IOException {
     if (!SubvolumeWriterFinder.canInspectOtherProcesses()) {

@@ -13,8 +13,8 @@ record PreservedCopyNames(String datasetName) {
   }
 
   /**
-   * Returns an unused name, such as {@code www.lost-7}, for a backup of data that may exist only on
-   * this member.
+   * Returns an unused name, such as {@code www.lost-7}, for a preserved copy of data that may exist
+   * only on this member.
    */
   String newCopyNameForUnreplicatedData(long epoch, Collection<String> usedNames) {
     return firstUnusedName(datasetName + ".lost-" + epoch, usedNames);

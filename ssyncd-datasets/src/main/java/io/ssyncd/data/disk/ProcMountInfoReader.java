@@ -97,8 +97,8 @@ final class ProcMountInfoReader {
 
   /**
    * Returns whether mounts made by this process are invisible to the host. That is the case if this
-   * process has its own root mount with "slave" propagation, which receives the host's mount events
-   * but sends none back.
+   * process's root mount differs from the host's and has "slave" propagation. Such a mount receives
+   * the host's mount events, but sends none back.
    *
    * @param ownMountInfo the content of this process's mountinfo file
    * @param hostMountInfo the content of the mountinfo file of PID 1

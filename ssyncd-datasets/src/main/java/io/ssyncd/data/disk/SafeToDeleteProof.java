@@ -7,12 +7,13 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Evidence that data is safe to delete. Every delete, rollback, prune and replace requires a valid
- * proof, which {@link ZfsOrBtrfsCommandRunner#destroy} enforces.
+ * The result of checking whether data is safe to delete. A proof is valid if it lists no reason to
+ * keep the data. {@link ZfsOrBtrfsCommandRunner#destroy} requires a valid proof for every command
+ * that deletes, rolls back, prunes or replaces data.
  *
  * <p>Data is safe to delete only if it exists elsewhere, is a snapshot superseded by a later one,
- * or was named in {@code ssyncdctl data drop}. Each accepted reason has a factory method. If a
- * proof is invalid, the driver keeps the data and reports it.
+ * or was named in {@code ssyncdctl data drop}. Each of these cases has a factory method. If a proof
+ * is invalid, the driver keeps the data and reports it.
  */
 final class SafeToDeleteProof {
   private final String subject;
@@ -34,8 +35,8 @@ final class SafeToDeleteProof {
   }
 
   /**
-   * Returns a proof that an old snapshot may be deleted. The proof is valid if a later snapshot on
-   * this disk descends from the old one.
+   * Checks whether an old snapshot is safe to delete. The returned proof is valid only if a later
+   * snapshot on this disk descends from the old one.
    *
    * @param localSnapshots the dataset's snapshots on this disk, oldest first
    */
@@ -71,8 +72,8 @@ final class SafeToDeleteProof {
   }
 
   /**
-   * Returns a proof that the remains of an incomplete transfer or snapshot may be deleted. No
-   * application ever wrote to that data, and its source still has it.
+   * Returns a valid proof for the remains of an incomplete transfer or snapshot. They are always
+   * safe to delete, because no application ever wrote to them and the original data still exists.
    */
   static SafeToDeleteProof forIncompleteTransferOrSnapshot(String dataDescription) {
     return new SafeToDeleteProof(dataDescription, List.of());

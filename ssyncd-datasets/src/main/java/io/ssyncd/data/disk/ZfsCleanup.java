@@ -31,8 +31,8 @@ final class ZfsCleanup {
    */
   void discardPartiallyReceivedStream(ZfsDatasetInfo dataset) throws IOException {
     pool.invalidateCache();
-    // Check that there is still a partial stream to abort. A failed "zfs receive" may already have
-    // removed that stream, or even the dataset that it was creating.
+    // Run "zfs receive -A" only if the partially received stream still exists. A failed "zfs
+    // receive" may already have removed that stream, or even the dataset that it was creating.
     if (pool.exists(dataset.name())
         && !pool.getProperty("receive_resume_token", dataset.name()).equals("-")) {
       zfs.destroy(
@@ -154,11 +154,11 @@ final class ZfsCleanup {
   }
 
   /**
-   * Returns one reason for each given snapshot that must be kept. Only a snapshot from an
-   * interrupted transfer may be deleted.
+   * Returns a reason to keep each given snapshot, unless the snapshot comes from an interrupted
+   * transfer.
    *
-   * <p>A transfer receives the replica's top-level dataset last. If that dataset lacks the
-   * snapshot, the transfer was therefore interrupted.
+   * <p>A transfer counts as interrupted if the replica's top-level dataset lacks the snapshot,
+   * because that dataset is always received last.
    */
   private static List<String> findReasonsToKeepSnapshots(
       List<SnapshotOrBookmark> snapshots, List<ZfsDatasetInfo> replicaTree) {

@@ -47,8 +47,9 @@ record ZfsDatasetInfo(
    * A ZFS snapshot or bookmark.
    *
    * @param name the full name, such as {@code tank/www@ssyncd-7-812}
-   * @param targetPath the destination of a received dataset that must be renamed, relative to the
-   *     top dataset; null if no destination is recorded. See {@link CrashSafeZfsReplicaOperations}.
+   * @param targetPath the path to which this snapshot's dataset must be renamed after a transfer,
+   *     relative to the top dataset; null if no path is recorded. See {@link
+   *     CrashSafeZfsReplicaOperations}.
    * @param held whether the snapshot has a {@code zfs hold}
    */
   record SnapshotOrBookmark(

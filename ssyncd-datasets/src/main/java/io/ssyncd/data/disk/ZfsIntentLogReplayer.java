@@ -48,10 +48,11 @@ final class ZfsIntentLogReplayer {
    * Replays the ZFS intent log of a replica by mounting the replica. Does nothing if the replica is
    * encrypted.
    *
-   * <p>Mounting would modify an encrypted replica, even if the mount is read-only, because OpenZFS
-   * computes user accounting when it mounts such a dataset after a receive. Skipping the replay
-   * normally loses nothing. An encrypted replica has an intent log only if an operator mounted it
-   * or ssyncd 1.0.0 took it offline.
+   * <p>Even a read-only mount would modify an encrypted replica, because OpenZFS updates its
+   * per-user space accounting when it is mounted after a receive.
+   *
+   * <p>Skipping the replay normally loses nothing, because an encrypted replica has an intent log
+   * only if an operator mounted it or ssyncd 1.0.0 took it offline.
    */
   void replayIntentLogUnlessEncrypted(ZfsDatasetInfo dataset) throws IOException {
     if (!dataset.isEncrypted()) {

@@ -123,8 +123,8 @@ final class ZfsMountPointInspector {
     }
     for (String stray : strays) {
       new ZfsPreservedCopies(pool).moveFilesToPreservedCopy(stray, epoch);
-      // Recreate the directory that was just moved away, because the configured mount point may be
-      // a symbolic link to that directory.
+      // Create an empty directory in place of the moved one. The configured mount point may be a
+      // symbolic link to this path, and the link would otherwise dangle.
       Files.createDirectories(toPathAccessibleToThisProcess(Path.of(stray)));
     }
   }

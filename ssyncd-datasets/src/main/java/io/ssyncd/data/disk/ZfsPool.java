@@ -28,25 +28,25 @@ import org.slf4j.LoggerFactory;
  * <ul>
  *   <li>{@code COPIES/www}: the replica
  *   <li>{@code COPIES/www.incoming/GUID}: received datasets that are not yet at their final path
- *   <li>{@code COPIES/www.to-ssyncd-7-812}: the replica while it is being rolled back to that
- *       snapshot
- *   <li>{@code COPIES/www.lost-7}: data set aside for the operator
+ *   <li>{@code COPIES/www.to-ssyncd-7-812}: the replica while it is being rolled back to the
+ *       snapshot {@code ssyncd-7-812}
+ *   <li>{@code COPIES/www.lost-7}: a preserved copy, which is unreplicated data kept for the
+ *       operator
  *   <li>{@code COPIES/www.gone-7}: a child dataset that was deleted on the leader
  * </ul>
  */
 final class ZfsPool {
   /**
-   * The ZFS user property that stores a received dataset's final path within the replica. The
-   * dataset must later be renamed to that path. The property is set on the received snapshot. Its
-   * value is a dot followed by the path, such as {@code ./a/deep}. See {@link
-   * SnapshotOrBookmark#targetPath}.
+   * The ZFS user property that records the path within the replica to which a received dataset must
+   * be renamed. It is set on the dataset's received snapshot. Its value is the path with a leading
+   * dot, such as {@code ./a/deep}. See {@link SnapshotOrBookmark#targetPath}.
    */
   static final String TARGET_PATH_PROPERTY = "ssyncd:place";
 
   /**
-   * The ZFS user property that marks a transfer as complete. Its value is the name of the
-   * transferred snapshot. It is set on {@link #incoming}, the parent dataset below which new
-   * datasets are received.
+   * The ZFS user property that records that all datasets of a snapshot have been received. Its
+   * value is the snapshot's name. It is set on the staging dataset {@link #incoming}, below which
+   * new datasets are received.
    */
   static final String COMPLETE_PROPERTY = "ssyncd:complete";
 
@@ -150,8 +150,8 @@ final class ZfsPool {
   }
 
   /**
-   * Returns the names of the direct children of {@link #copies}, the ZFS dataset that contains all
-   * replicas and all backups of unreplicated data (preserved copies).
+   * Returns the names of the direct children of {@link #copies}. That ZFS dataset is the parent of
+   * all replicas and of all preserved copies (unreplicated data kept for the operator).
    */
   List<String> listReplicaAndPreservedCopyNames() throws IOException {
     return runCachedQueryIgnoringMissingDataset(

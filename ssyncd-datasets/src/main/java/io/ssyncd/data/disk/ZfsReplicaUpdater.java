@@ -45,9 +45,9 @@ final class ZfsReplicaUpdater {
   private static final int MAX_ATTEMPTS = 4;
 
   /**
-   * The maximum number of old replicas that are kept as backups after a full transfer has replaced
-   * them. At this limit, ssyncd stops falling back to full transfers, because more backups could
-   * fill the pool.
+   * The maximum number of old replicas that are kept as preserved copies after a full transfer has
+   * replaced them. At this limit, ssyncd stops falling back to full transfers, because more
+   * preserved copies could fill the pool.
    */
   private static final int MAX_REPLACED_COPIES = 2;
 
@@ -61,10 +61,11 @@ final class ZfsReplicaUpdater {
   private final long epoch;
 
   /**
-   * The names of the local datasets that need a full transfer instead of an incremental one. ZFS
-   * rejects an incremental stream if the receiving dataset once had large blocks and the sending
-   * dataset never had any. This happens when replication changes direction at a failback, if the
-   * files with large blocks were deleted earlier.
+   * The names of the local datasets that need a full transfer instead of an incremental one.
+   *
+   * <p>ZFS rejects an incremental stream if the receiving dataset once had large blocks (over 128
+   * KiB) and the sending dataset never had any. This happens when a failback reverses the direction
+   * of replication, if the files with large blocks were deleted earlier.
    */
   private final Set<String> needsFullCopy = ConcurrentHashMap.newKeySet();
 
@@ -139,9 +140,9 @@ final class ZfsReplicaUpdater {
    * received streams.
    */
   static void discardPartialTransfers(ZfsPool pool, long epoch) throws IOException {
-    // New datasets are received below a staging dataset, which this method destroys. An interrupted
-    // rename may have left existing child datasets of the replica there too. Finish the renames
-    // first, so that those children are not destroyed.
+    // This method destroys the staging dataset, below which new datasets are received. The
+    // replica's existing child datasets also pass through it when they are renamed. Finish any
+    // interrupted renames first, so that those children are not destroyed with it.
     new CrashSafeZfsReplicaOperations(pool).finishPendingRollbackOrReceive(epoch);
     ZfsCleanup deletion = new ZfsCleanup(pool);
     for (ZfsDatasetInfo part : listDatasetsWithInterruptedReceive(pool)) {
@@ -244,8 +245,8 @@ final class ZfsReplicaUpdater {
   }
 
   /**
-   * Throws if the limit on backups of old replicas is reached. Each fallback to a full transfer
-   * adds one backup, so a recurring failure could otherwise fill the pool.
+   * Throws if too many old replicas are kept as preserved copies. Each fallback to a full transfer
+   * preserves one more replica, so a recurring failure could otherwise fill the pool.
    */
   private void failIfTooManyPreservedReplicas() throws IOException {
     List<String> replaced = layout.listPreservedCopiesOfEntireReplicas();

@@ -14,8 +14,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Sends one snapshot generation from this host's ZFS pool to another member. For security, names
- * from a remote request are never passed to a command.
+ * Sends one replicated snapshot from this host's ZFS pool to another member. Dataset and snapshot
+ * names from that member's request are untrusted, so they are never passed to a command.
  */
 final class ZfsSnapshotOffer implements SnapshotOffer {
   /**
@@ -29,9 +29,11 @@ final class ZfsSnapshotOffer implements SnapshotOffer {
 
   /**
    * Matches the flags {@code savedok} and {@code rawok} in a decoded ZFS resume token. ssyncd never
-   * uses these flags, and rejects a token that has one. ssyncd validates only the GUID in a token.
-   * With {@code savedok}, ZFS would select the dataset by the name in the token instead, which
-   * would bypass that validation.
+   * uses these flags, and rejects a token that has one.
+   *
+   * <p>With {@code savedok}, ZFS selects the dataset by the name in the token instead of by the
+   * GUID. ssyncd validates only the GUID, so such a token could request a dataset that was not
+   * offered.
    */
   private static final Pattern UNSUPPORTED_STREAM_FLAG =
       Pattern.compile("\\s*(savedok|rawok)\\b.*");
@@ -90,8 +92,9 @@ final class ZfsSnapshotOffer implements SnapshotOffer {
                             + " offered"));
     List<String> send = new ArrayList<>(List.of("send"));
     if (pool.isOpenZfs()) {
-      // Pass -L so that zfs send does not split large blocks. A replica with split blocks could not
-      // send incremental streams back to this host after a failover.
+      // Pass -L so that the replica keeps this dataset's large blocks. Without -L, zfs send splits
+      // them, and the replica could not send incremental streams back to this host after a
+      // failover.
       send.add("-L");
     }
     if (!request.baseSnapshotId().isEmpty()) {

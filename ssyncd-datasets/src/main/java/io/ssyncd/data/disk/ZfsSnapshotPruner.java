@@ -29,8 +29,8 @@ final class ZfsSnapshotPruner {
   private final @Nullable UnchangedSnapshot duplicate;
 
   /**
-   * The names of the snapshots that have ZFS clones, and therefore must not be destroyed. For
-   * example, ssyncd keeps unreplicated data for the operator in such clones.
+   * The names of the snapshots that have ZFS clones, and therefore must not be destroyed. A clone
+   * may be a preserved copy, in which ssyncd keeps unreplicated data for the operator.
    */
   private final Set<String> origins;
 

@@ -17,9 +17,11 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Another tool may snapshot the dataset during the transfer, for example with a recursive
  * snapshot of the pool. ZFS then rejects an incremental stream when the stream ends. {@code receive
- * -F} would avoid the rejection, but would silently destroy local changes. This class therefore
- * holds back the stream's last byte, and first destroys the new snapshots that are identical to the
- * last replicated snapshot.
+ * -F} would avoid the rejection, but would silently destroy local changes.
+ *
+ * <p>This class therefore pauses before the stream's last byte. It destroys the other tool's new
+ * snapshots if they are identical to the last replicated snapshot, and only then passes the last
+ * byte to ZFS.
  */
 final class ZfsStreamReceiver {
   private static final Logger log = LoggerFactory.getLogger(ZfsStreamReceiver.class);
@@ -35,8 +37,9 @@ final class ZfsStreamReceiver {
   private @Nullable List<String> snapshotsAtStreamEnd;
 
   /**
-   * The reason why a snapshot that blocks the transfer could not be destroyed; null if there is
-   * none.
+   * Why a snapshot that another tool took during the transfer could not be destroyed. Such a
+   * snapshot makes ZFS reject the stream. Null if there was no such failure, or if a clone of the
+   * snapshot caused it.
    */
   private @Nullable String blockingSnapshotReason;
 
@@ -111,8 +114,10 @@ final class ZfsStreamReceiver {
   /**
    * Destroys the snapshots that other tools took during the transfer, because they would make ZFS
    * reject the stream. Starts with the newest, and stops at the first one that differs from the
-   * last replicated snapshot or cannot be destroyed. For example, ZFS receives the stream into a
-   * temporary clone of a snapshot, and refuses to destroy that snapshot.
+   * last replicated snapshot or cannot be destroyed.
+   *
+   * <p>A snapshot cannot be destroyed if, for example, ZFS is receiving the stream into a temporary
+   * clone of it.
    */
   private void destroySnapshotsTakenDuringTransfer(ZfsDatasetInfo target) throws IOException {
     List<SnapshotOrBookmark> earlier =

@@ -105,7 +105,8 @@ public final class DatasetTls {
   private SSLContext loadSslContext()
       throws CredentialsException, GeneralSecurityException, IOException {
     Credentials credentials = Credentials.load(files, self);
-    // The key store exists only in memory. JKS is used because PKCS12 would take about a second.
+    // The key store exists only in memory. It uses the JKS format, because building a PKCS12 key
+    // store would take about a second.
     KeyStore store = KeyStore.getInstance("JKS");
     store.load(null, null);
     store.setKeyEntry(

@@ -23,18 +23,20 @@ import org.jspecify.annotations.Nullable;
  * progress: version i64 | state u8 | done i32 | reason
  * </pre>
  *
- * <p>Release 1.0.0 neither sends nor reads the part after the last set.
+ * <p>In this layout, "read" is {@code fullScanManifestHash}, "displaced" is {@code conflictCopies},
+ * and "withheld" is {@code unreplicatedFilesText}. Release 1.0.0 neither sends nor reads the last
+ * two.
  *
  * @param liveVersion the version installed on the member; 0 for none
- * @param matchesVersion whether the last scan found exactly the files of that version
+ * @param matchesVersion whether the last scan found exactly the files of the installed version
  * @param digest the digest of the files at the last scan; null before the first scan
  * @param fullScanManifestHash the hash of the manifest from the last full scan, which other members
  *     can fetch
- * @param lastScanMs the time of that scan by the member's clock; 0 for never
+ * @param lastScanMs the time of the last full scan by the member's clock; 0 for never
  * @param preparationProgress the progress of the newest version that the member had to stage and
  *     check
  * @param reloadProgress the progress of the newest version that the member's service had to reload
- * @param settingsDigest the member's settings for the file set
+ * @param settingsDigest a digest of the member's settings for the file set
  * @param problem why the member differs from the cluster; empty if there is no problem
  * @param conflictCopies the conflict copies that are neither in a version nor dismissed
  * @param unreplicatedFilesText a description of the files that the member does not replicate; empty

@@ -90,7 +90,8 @@ record FileSetPeerRequest(
   }
 
   /**
-   * Creates a request for the complete contents of the first {@link #MAX_BLOBS_PER_REQUEST} hashes.
+   * Creates a request for the complete contents of several small files, which are identified by
+   * their hashes. Hashes beyond the first {@link #MAX_BLOBS_PER_REQUEST} are ignored.
    */
   static FileSetPeerRequest createSmallBlobsRequest(String set, Hash manifest, List<Hash> hashes) {
     return new FileSetPeerRequest(

@@ -152,7 +152,7 @@ final class FileSetPeerStates {
 
   /**
    * Restarts the timeout after which rollouts stop waiting for a member that does not respond. Call
-   * this method when polling resumes after a pause.
+   * this method while this member is not the leader, and after this process was paused.
    */
   void restartWaitForUnresponsiveMembers() {
     sinceNanos = System.nanoTime();

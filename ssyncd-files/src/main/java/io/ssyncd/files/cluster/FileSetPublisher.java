@@ -272,9 +272,10 @@ final class FileSetPublisher {
   /**
    * Returns whether this member has the cluster's current version installed.
    *
-   * <p>Also returns true if this member still has a rolled-back version that was based on the
-   * current version. Such a member must be allowed to publish, because it may be unable to roll
-   * back. For example, an upgraded service may reject its old configuration.
+   * <p>Also returns true if the cluster has rolled back to the current version, but this member
+   * still has the failed version installed. The member may be unable to roll back, for example
+   * because an upgraded service rejects its old configuration. It must therefore be allowed to
+   * publish a fix.
    */
   private boolean hasAppliedCurrentVersion(FileSetVersionHistory history) {
     FileSetVersion live = history.find(tree.installedVersion());
@@ -285,9 +286,9 @@ final class FileSetPublisher {
   }
 
   /**
-   * Handles a publish request that arrives while a version is being rolled out. If this member
-   * published that version or has installed it, the request waits until the rollout ends. Otherwise
-   * the request is rejected.
+   * Handles a publish request that arrives while {@code versionInProgress} is being rolled out. The
+   * request is deferred until the rollout ends if this member has published or installed {@code
+   * versionInProgress}. Otherwise the request is rejected.
    */
   private void deferOrRejectPublishRequest(
       FileSetVersion versionInProgress, Runnable retry, CompletableFuture<FileSetVersion> done)
@@ -386,8 +387,9 @@ final class FileSetPublisher {
   }
 
   /**
-   * Resumes a deferred request. Rejects it if the preceding version was rolled back, because the
-   * rollback may have removed the edits to be published.
+   * Resumes a publish request that was waiting for the rollout of {@code precedingVersion} to end.
+   * Rejects the request if that version was rolled back, because the rollback may have removed the
+   * edits to be published.
    */
   private void resumeDeferredRequest(
       PublishRequestAwaitingRollout request, @Nullable FileSetVersion precedingVersion) {

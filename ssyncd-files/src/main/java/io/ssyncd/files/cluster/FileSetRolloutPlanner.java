@@ -132,9 +132,10 @@ final class FileSetRolloutPlanner {
             version, State.BACK, member.name() + ": " + progress.reason());
       }
       if (state == null || state.liveVersion() != version.number()) {
-        // The member whose turn it is to reload has not installed the new version yet. Wait for it,
-        // unless it has refused the version or the timeout has expired. In those cases skip it and
-        // continue the rollout, because other members have already begun to install the version.
+        // This member is next to reload, but has not installed the new version yet. Wait for it,
+        // unless it has refused the version or the timeout has expired. In those cases, skip the
+        // member instead of aborting the rollout, because other members have already begun to
+        // install the version.
         if (state != null
                 && state
                     .preparationProgress()

@@ -24,9 +24,10 @@ import org.slf4j.LoggerFactory;
  */
 record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
   /**
-   * The setting name that a warning shows if members differ in {@code exclude} or {@code only}. One
-   * name covers both settings because they share one hash. ssyncd 1.0.0 does not know {@code only},
-   * but compares that hash and so still notices a difference.
+   * The setting name that a warning shows if members differ in {@code exclude} or {@code only}. The
+   * warning cannot tell which of the two differs, because both settings share one hash. The shared
+   * hash lets ssyncd 1.0.0 notice a difference in {@code only}, although it does not know that
+   * setting.
    */
   static final String SELECTION_KEY = "exclude or only";
 

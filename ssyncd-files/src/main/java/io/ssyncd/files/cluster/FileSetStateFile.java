@@ -21,8 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A small properties file with the local state of a file set that must survive a restart. If the
- * file is lost, the service is reloaded once more than necessary. Not thread-safe.
+ * A small properties file with this member's state for one file set, such as the version that the
+ * service last reloaded. The state must survive a restart. If the file is lost, the service is
+ * reloaded once more than necessary. Not thread-safe.
  */
 final class FileSetStateFile {
   private static final Logger log = LoggerFactory.getLogger(FileSetStateFile.class);
@@ -144,8 +145,8 @@ final class FileSetStateFile {
   }
 
   /**
-   * Returns the members that last reported this hash of the {@code exclude} and {@code only}
-   * settings. See {@link SameFileSelectionCheck}.
+   * Returns the members whose {@code exclude} and {@code only} settings had the hash {@code
+   * fileFilterHash} when they last reported their state. See {@link SameFileSelectionCheck}.
    */
   Set<String> membersWithSameFileFilters(int fileFilterHash) {
     return properties.stringPropertyNames().stream()

@@ -156,8 +156,8 @@ final class FileSetVersionInstaller {
   }
 
   /**
-   * Returns a problem description if the installed version failed but has no earlier version to
-   * roll back to; otherwise an empty string.
+   * Returns an error message if the installed version failed to reload and there is no earlier
+   * version to roll back to. Otherwise returns an empty string.
    */
   private String impossibleRollbackMessageOrEmpty() {
     FileSetVersion live = context.table().historyOf(name).find(tree.installedVersion());

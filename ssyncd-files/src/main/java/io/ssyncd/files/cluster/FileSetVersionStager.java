@@ -36,9 +36,9 @@ final class FileSetVersionStager {
   private long acceptedVersion;
 
   /**
-   * Creates a preparer with no version staged.
+   * Creates a stager with no version staged.
    *
-   * @param reportState publishes this member's state to the other members
+   * @param reportState sends this member's file set state to the other members
    * @param onAcceptedVersionFailed called if staging fails for a version that this member had
    *     already staged and checked successfully
    */
@@ -108,8 +108,9 @@ final class FileSetVersionStager {
               number, SharedFileSetDependencies.errorMessage(e));
       throw e;
     } catch (IOException e) {
-      // Report the version as still in progress rather than refused. The caller retries, because a
-      // member that has the file contents may become reachable before the rollout times out.
+      // After an I/O error, report the version as still in progress rather than refused. The caller
+      // retries, because a member that has the file contents may become reachable before the
+      // rollout times out.
       progress =
           FileSetRolloutStepProgress.ofRunningStep(
               number, progress.completedWorkUnits(), SharedFileSetDependencies.errorMessage(e));

@@ -157,8 +157,8 @@ final class FileSetWarnings {
               .map(each -> each.getKey() + " " + each.getValue())
               .collect(Collectors.joining("; ")));
     }
-    // Warn that only one member has the current version, but not before its rollout has succeeded.
-    // During a rollout that state is normal, because members install the version one at a time.
+    // Warn if only one member has the current version. Do not warn until the rollout has succeeded,
+    // because members install the version one at a time during a rollout.
     boolean proven = current != null && current.state() == FileSetVersion.State.PROVEN;
     if (proven && members.size() > 1 && copies.size() == 1) {
       addWarning(

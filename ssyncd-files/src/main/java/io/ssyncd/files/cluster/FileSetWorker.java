@@ -33,9 +33,9 @@ final class FileSetWorker implements AutoCloseable {
   private static final long SHUTDOWN_TIMEOUT_MS = 10_000;
 
   /**
-   * Limits the share of time spent on updating the {@link io.ssyncd.files.LocalEditHistory}. If an
-   * update takes 10 ms, for example, the next one starts at least this many times 10 ms after the
-   * start of that update.
+   * The minimum interval between the starts of two {@link io.ssyncd.files.LocalEditHistory}
+   * updates, as a multiple of the first update's duration. It limits the share of time spent on
+   * these updates.
    */
   private static final int OBSERVE_INTERVAL_FACTOR = 5;
 
@@ -315,9 +315,9 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /**
-   * Records the current contents of the files that a user is editing. If an incoming version later
-   * has one of the recorded contents, that version is just an earlier state of the same edit. The
-   * newer local file is then kept, and no conflict is reported.
+   * Records the current contents of the files that a user is editing. An incoming version may later
+   * contain a file with one of the recorded contents. The local file is then known to be a newer
+   * edit of the incoming file, so it is kept and no conflict is reported.
    */
   private void recordContentsOfFilesBeingEdited() {
     long began = System.nanoTime();

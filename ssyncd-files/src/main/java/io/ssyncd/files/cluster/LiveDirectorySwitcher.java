@@ -97,10 +97,11 @@ final class LiveDirectorySwitcher {
     long base = tree.resumeInstallAndGetLastCompleteVersion();
     FileSetVersionHistory versions = context.table().historyOf(name);
     FileSetVersion own = ownVersions.findVersionPublishedLocallyOnTopOf(versions, base);
-    // Decide whether to save all existing files as conflict copies, instead of only the edited
-    // ones. Edits are found by comparing the directory with the version that this member last
-    // published. That is unreliable in two cases: the cluster may have pruned that version from its
-    // history, or the directory has no installed version (its disk may have been replaced).
+    // Normally, only edited files are saved as conflict copies. Edits are found by comparing the
+    // directory with the version that this member last published. Save all existing files instead
+    // if that comparison is unreliable. This is the case if the cluster may have pruned that
+    // version from its history, or if the directory has no installed version (its disk may have
+    // been replaced).
     boolean inDoubt =
         base == 0 ? own != null : ownVersions.mayHistoryHavePrunedProposalBasedOn(versions, base);
     if (base == 0) {
@@ -108,7 +109,8 @@ final class LiveDirectorySwitcher {
     }
     if (own != null && own.number() < next.number()) {
       // This member published a version from its live directory, but has not yet marked that
-      // version as installed. Mark it now, because any later local edits were made on top of it.
+      // version as installed. Do so now, so that later local edits are compared with the version on
+      // which they are based.
       Manifest proposed = context.blobFetcher().fetchManifest(name, own.manifest(), "").manifest();
       stateFile.saveManifestHashOfVersionToInstall(base, own.number(), own.manifest());
       tree.markPublishedVersionAsInstalled(own.number(), proposed);
@@ -127,9 +129,10 @@ final class LiveDirectorySwitcher {
             && doesLocalEditMatchChangeInNextVersion(
                 base, manifest, AlreadyPublishedLocalEdits::isIncomingChangeAlreadyMadeLocally);
     if (duplicate && !preserveBase) {
-      // A user has also made one of the new version's changes locally. If the version is rolled
-      // back, that edit must be saved as a conflict copy. Store the version's number as a reminder,
-      // and do so before changing any file, so that it survives a crash during the installation.
+      // A user has made a local edit that equals one of the new version's changes. A rollback of
+      // the version would undo that edit, so it must then be saved as a conflict copy. Record the
+      // version's number for that purpose. Do so before changing any file, so that the record
+      // survives a crash during the installation.
       stateFile.saveVersionWithLocalEditsAwaitingRollout(next.number());
     }
     stateFile.saveManifestHashOfVersionToInstall(base, next.number(), next.manifest());
@@ -184,8 +187,8 @@ final class LiveDirectorySwitcher {
       return true;
     }
     // An interrupted installation may have left files of a version newer than installedVersion in
-    // the directory. If that newer version contained this member's edits and was rolled back, its
-    // files must also be saved as conflict copies.
+    // the directory. Check whether such a version contained this member's edits and was rolled
+    // back, because its files must then be saved as conflict copies.
     return tree.installedVersion() != installedVersion
         && versions.all().stream()
             .anyMatch(
@@ -212,9 +215,9 @@ final class LiveDirectorySwitcher {
   }
 
   /**
-   * Returns whether a user has locally made one of the changes between {@code baseVersion} and
-   * {@code next}. Also returns true if the comparison fails, because a false positive only causes
-   * an unnecessary conflict copy.
+   * Returns whether a local edit equals one of the changes from {@code baseVersion} to {@code
+   * next}. Also returns true if the comparison fails, because a false positive only causes an
+   * unnecessary conflict copy.
    *
    * @param detector compares the live directory with the two versions
    */

@@ -51,7 +51,7 @@ final class LoadedVersionTracker {
    * Allows the service to be reloaded with a version that is still being rolled out. Any thread may
    * call this method.
    *
-   * @return whether the permitted version has changed
+   * @return false if the permission had already been granted for this version
    */
   boolean grantReloadPermission(long version) {
     boolean changed = permittedVersion != version;

@@ -53,7 +53,9 @@ final class LocalEditPublisher {
   }
 
   /**
-   * Publishes the local edits if that is due, or updates the warning about them.
+   * Handles the local edits. With automatic publishing, publishes them unless a rollout is running,
+   * the same contents were already refused, or the retry delay has not passed. Without automatic
+   * publishing, sets a warning about them.
    *
    * @param matchesLiveVersion whether the directory matches the installed version
    * @param directoryDigest the directory's current digest
@@ -73,9 +75,9 @@ final class LocalEditPublisher {
         && !directoryDigest.equals(refusedDigest)
         && System.nanoTime() - retryAtNanos >= 0) {
       publishInProgress = true;
-      // refusedDigest prevents retries of the directory contents that were last refused. Clear it,
-      // because this attempt replaces the warning about those contents. If a user later restores
-      // them, they are then tried again and the warning reappears.
+      // Forget which directory contents were last refused, because this attempt replaces the
+      // warning about them. If a user later restores the refused contents, publishing is then
+      // retried and the warning reappears.
       refusedDigest = null;
       CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
       var unused =

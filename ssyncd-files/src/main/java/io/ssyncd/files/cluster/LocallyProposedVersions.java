@@ -14,9 +14,9 @@ import java.util.Set;
  * <p>A member does not install a version that it proposed from its own live directory, because that
  * would overwrite newer local edits.
  *
- * <p>Such a version is recognised by its proposal, and not by its content alone. Any other version
- * with the same content must still be installed, because a user may have reverted the directory
- * since the proposal.
+ * <p>A version matches a proposal only if it has the same author, content and preceding version.
+ * Equal content is not enough: a user may have reverted the directory since the proposal, so any
+ * other version with that content must still be installed.
  *
  * <p>Not thread-safe.
  */
@@ -38,8 +38,8 @@ final class LocallyProposedVersions {
   }
 
   /**
-   * Records a proposal, replacing an equal one. It forgets proposals that were based on another
-   * version, because they can no longer be committed.
+   * Records a proposal, replacing an equal one. Forgets all proposals with a different {@code
+   * precedingVersion}, because they can no longer be committed.
    *
    * @param precedingVersion the number of the newest version at the time of the proposal
    */
@@ -51,8 +51,8 @@ final class LocallyProposedVersions {
   }
 
   /**
-   * Marks all earlier proposals to publish the live directory as withdrawn, because their edits
-   * have been undone locally.
+   * Marks all recorded proposals to publish the live directory as withdrawn. Call this when the
+   * proposed edits have been undone locally. See {@link #wasCreatedByWithdrawnProposal}.
    */
   void markLocalEditProposalsWithdrawn() {
     sourceByProposal.entrySet().stream()
@@ -99,9 +99,9 @@ final class LocallyProposedVersions {
   }
 
   /**
-   * Forgets the source of the files (live directory or import) of every recorded proposal. Call
-   * this after installing a version. The sources no longer matter then, because all earlier local
-   * edits are either published or saved as conflict copies.
+   * Forgets the recorded proposals and where their files came from, but not which proposals were
+   * withdrawn. Call this after installing a version. The origin of the files no longer matters
+   * then, because all earlier local edits are either published or saved as conflict copies.
    */
   void clear() {
     sourceByProposal.clear();

@@ -52,10 +52,10 @@ final class LocallyPublishedVersionTracker {
   }
 
   /**
-   * Starts tracking a proposal, and saves it to disk, if its files come from this member's live
-   * directory. A proposal from any other source is not tracked, and cancels the tracking of an
-   * earlier proposal with the same preceding version and manifest. Call this before proposing the
-   * version to the Raft log.
+   * Records a proposal on disk. Call this before proposing the version to the Raft log.
+   *
+   * <p>Any earlier proposal with the same preceding version and manifest is forgotten. The new
+   * proposal is tracked only if its files come from this member's live directory.
    */
   void recordProposal(long precedingVersion, Hash manifest, ProposedVersionOrigin source)
       throws IOException {
@@ -87,8 +87,8 @@ final class LocallyPublishedVersionTracker {
   }
 
   /**
-   * Returns whether a version that this member proposed on top of {@code baseVersion} may have been
-   * pruned from the cluster's history.
+   * Returns whether the cluster's history may have pruned a version that this member proposed while
+   * {@code baseVersion} was installed.
    */
   boolean mayHistoryHavePrunedProposalBasedOn(FileSetVersionHistory versions, long baseVersion) {
     return baseVersion != 0
@@ -129,9 +129,9 @@ final class LocallyPublishedVersionTracker {
     if (version.state() == State.BACK && live != version.number()) {
       FileSetVersion repair = findVersionPublishedLocallyOnTopOf(versions, version.number());
       if (repair
-          // The cluster rolled the version back, but this member could not. It published a
-          // corrected version on top of the failed one instead. Its local edits were therefore
-          // never undone and need no conflict copy.
+          // The cluster rolled this version back, but this member could not do so and published a
+          // corrected version instead. The member's local edits were therefore never undone and
+          // need no conflict copy.
           != null) {
         return repair.state() == State.PROVEN;
       }

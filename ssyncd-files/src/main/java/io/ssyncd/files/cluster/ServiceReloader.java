@@ -90,8 +90,9 @@ final class ServiceReloader {
    *   <li>The reload command fails on the first attempt, although the version has worked before.
    * </ul>
    *
-   * @param earlierAttemptFailed whether this call is a retry. The second case does not apply to a
-   *     retry, because an operator may have made the edits to fix the earlier failure
+   * @param earlierAttemptFailed whether this call is a retry. On a retry, a failed reload command
+   *     leaves the edits in place, because an operator may have made them to fix the earlier
+   *     failure
    */
   private void reloadServiceKeepingEditsIfPossible(
       FileSetVersion current, boolean earlierAttemptFailed)

@@ -36,7 +36,8 @@ final class VersionInstaller {
   /**
    * Creates an installer with no version staged.
    *
-   * @param publishState publishes this member's state before an operation that may take long
+   * @param publishState sends this member's file set state to the other members; called before an
+   *     operation that may take long
    */
   VersionInstaller(
       LocalFileSetDirectory tree,

@@ -8,9 +8,10 @@
  *   <li>{@code FileSetRolloutPlanner} makes the leader's rollout decisions.
  * </ul>
  *
- * <p>A member with unpublished edits runs the {@code check} command again before it reloads its
- * service. That check covers the installed version together with the edits. It is repeated if a
- * file changes meanwhile, up to three runs in total.
+ * <p>Each member validates a new version with the configured {@code check} command before
+ * installing it. A member with unpublished edits runs the command again before it reloads its
+ * service, this time on the installed version plus the edits. If a file changes during that check,
+ * the check is repeated, up to three runs in total.
  */
 @NullMarked
 package io.ssyncd.files.cluster;

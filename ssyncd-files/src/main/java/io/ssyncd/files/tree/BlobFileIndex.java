@@ -162,9 +162,9 @@ final class BlobFileIndex {
   }
 
   /**
-   * Deletes the temporary files that an earlier daemon process left behind. Called only when this
-   * process first changes the directory, because until then the directory may belong to another
-   * running daemon.
+   * Deletes the temporary files that an earlier daemon process left behind. This happens just
+   * before this process first writes to the blob directory. It must not happen at startup, because
+   * another daemon may then still be using the directory.
    */
   private void deleteStaleTempFiles() throws IOException {
     if (tempFileCounter == 0 && Files.isDirectory(directory)) {

@@ -95,9 +95,10 @@ final class ConflictCopies {
   }
 
   /**
-   * Records overwritten changes that have no content to save, such as deletions and mode changes
-   * (see {@link RevertedLocalChanges#findUndoneDeletionsAndPermissionChanges}). The caller must
-   * call {@link #syncCopiesAndIndexToDisk} afterwards.
+   * Records the edits that an installation undoes but that have no content to save, such as
+   * deletions and mode changes (see {@link
+   * RevertedLocalChanges#findUndoneDeletionsAndPermissionChanges}). The caller must call {@link
+   * #syncCopiesAndIndexToDisk} afterwards.
    */
   void recordRevertedDeletionsAndMetadataEdits(
       Map<String, String> editedStateByPath, Cause cause, long previousVersion, long version)
@@ -127,8 +128,8 @@ final class ConflictCopies {
   }
 
   /**
-   * Returns the paths in {@code version} whose content is already saved in an undismissed conflict
-   * copy.
+   * Returns the paths in {@code versionEntriesByPath} whose content is already saved in a conflict
+   * copy that no operator has dismissed.
    */
   Set<String> pathsSavedAsConflictCopies(Map<String, TreeEntry> versionEntriesByPath)
       throws IOException {
@@ -149,8 +150,9 @@ final class ConflictCopies {
   }
 
   /**
-   * Chooses where to store a conflict copy. The returned path is either unused or already a hard
-   * link to {@code file}. Earlier conflict copies may be symbolic links, and are never followed.
+   * Chooses where to store a conflict copy, and creates the parent directories. The returned path
+   * is either unused or already a hard link to {@code file}. Symbolic links are never followed,
+   * because an earlier conflict copy on the path may itself be a symbolic link.
    */
   private Path chooseCopyPath(Path file, String path, long version) throws IOException {
     Path to = Files.createDirectories(copiesDirectory.resolve(Long.toString(version)));
@@ -220,10 +222,10 @@ final class ConflictCopies {
       if (!each.hasConflictCopy()
           && version >= each.previousVersion()
           && each.undoneOwnerAndMode().equals(RevertedLocalChanges.describeOwnerAndMode(entry))) {
-        // This conflict report says that an installation undid a local deletion, owner change or
-        // mode change. The rolled-out version now contains that change. Clear the report only once
-        // the live file has the change too. Until then, publishing the live file could undo the
-        // change again.
+        // The conflict report describes a local deletion, owner change or mode change that an
+        // installation undid. The rolled-out version now contains the same change. Clear the report
+        // only once the live file has the change too. Until then, publishing the live file could
+        // undo the change again.
         if (each.undoneOwnerAndMode().equals(describeOwnerAndMode(root.resolve(each.path())))) {
           redone.add(each);
         } else {
@@ -330,8 +332,8 @@ final class ConflictCopies {
 
   /**
    * Deletes old conflict copies, which are stored in one directory for each version. Keeps every
-   * directory with a copy that no operator has dismissed yet, plus the newest {@code
-   * maxDirectories} other directories.
+   * directory with a copy that no operator has dismissed yet. Of the other directories, keeps the
+   * newest {@code dismissedDirectoriesToKeep}.
    */
   void deleteOldDismissedCopies(int dismissedDirectoriesToKeep) throws IOException {
     Set<Long> reported = new HashSet<>();

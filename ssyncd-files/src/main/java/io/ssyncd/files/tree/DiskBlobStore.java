@@ -235,8 +235,8 @@ public final class DiskBlobStore implements BlobStore {
       try {
         files.removeUnreferencedBlobsFrom(each);
       } catch (IOException e) {
-        // Continue with the other blob files. If the disk is full, compacting them frees the space
-        // that a later attempt on this file needs.
+        // Continue with the other blob files. If the disk is full, compacting the other files frees
+        // space, so that a later attempt to compact this file can succeed.
         failure = e;
       }
       throttle.yieldCpuIfSessionsAreReplicating();

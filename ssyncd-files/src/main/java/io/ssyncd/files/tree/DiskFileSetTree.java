@@ -255,8 +255,8 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   }
 
   /**
-   * Runs the check command on a staged copy. In the live directory, a check that writes files would
-   * cause edits and thus further checks.
+   * Runs the check command on a staged copy instead of the live directory. The command may write
+   * files. In the live directory, those files would count as local edits and trigger another check.
    */
   private void runCheckCommand(Manifest next) throws IOException, FileSetRefusedException {
     lastCheckedManifest = null;
@@ -280,8 +280,8 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     boolean ready = next.equals(lastCheckedManifest);
     lastCheckedManifest = null;
     if (ready) {
-      // Skip staging: this version was just made from the live directory and has already passed the
-      // check command.
+      // Skip staging, because this member has just published these files from its live directory
+      // and they have already passed the check command.
       return;
     }
     FileSetContentValidator.validateEntries(next.entries());
@@ -413,7 +413,8 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
       }
     } catch (FileSetRefusedException e) {
       if (e.reason() == FileSetRefusedException.RefusalReason.SHRUNK) {
-        // The file set's directory is missing, so the failure is not caused by local edits.
+        // SHRUNK here means that the file set's directory is missing, so do not blame local edits
+        // for the failure.
         throw e;
       }
       if (commandRunner.hasCheckCommand()

@@ -42,8 +42,9 @@ final class FileNameEncoding {
   }
 
   /**
-   * Returns the cause to report for a file name that cannot be decoded: {@code causeInUtf8Locale}
-   * if the JVM runs in a UTF-8 locale, and {@link Cause#LOCALE} otherwise.
+   * Returns the reason to report for not publishing a file whose name cannot be decoded. If the
+   * JVM's locale is not UTF-8, the locale is blamed ({@link Cause#LOCALE}). Otherwise the result is
+   * {@code causeInUtf8Locale}.
    */
   static Cause causeToReportForUndecodableName(Cause causeInUtf8Locale) {
     return CHARSET.equals(StandardCharsets.UTF_8) ? causeInUtf8Locale : Cause.LOCALE;

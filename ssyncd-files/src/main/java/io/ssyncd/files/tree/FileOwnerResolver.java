@@ -36,11 +36,12 @@ final class FileOwnerResolver {
   private final Map<String, GroupPrincipal> groups = new HashMap<>();
 
   /**
-   * Checks that each owner and group in a manifest exists on this host. Also assigns each one to a
-   * test file, and checks that the file then reports the same name. An alias, or a numeric ID that
-   * has a name on this host, would be reported under another name and look like a local edit.
+   * Checks that each owner and group in a manifest exists on this host under exactly that name. To
+   * test this, sets the owner or group on a temporary file and reads the name back. An alias, or a
+   * numeric ID that has a name on this host, is read back under another name. Installed files would
+   * then appear to be locally edited.
    *
-   * @param probeDirectory a directory in which to create the test file
+   * @param probeDirectory a directory in which to create the temporary file
    * @throws FileSetRefusedException if an owner or group is unknown or has another name
    */
   void requireOwnersAndGroupsResolveToSameNames(Manifest manifest, Path probeDirectory)

@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Runs a file set's {@code check} and {@code reload} commands. Like the daemon's hook scripts, each
- * program must pass a file safety check and is subject to a timeout.
+ * Runs a file set's {@code check} and {@code reload} commands. As with the daemon's hook scripts,
+ * each command has a timeout, and an unsafe program, such as a world-writable one, is refused.
  */
 final class FileSetCommandRunner {
   /**

@@ -41,8 +41,9 @@ final class FileSetScanResult {
   final Map<String, Cause> withheld = new TreeMap<>();
 
   /**
-   * The files and directories whose names cannot be replicated, by escaped path. They appear
-   * nowhere else in this scan result, so installing a version leaves them untouched.
+   * The files and directories whose names cannot be replicated, each with the cause. The keys are
+   * paths in which unusual bytes are escaped. These files appear nowhere else in this scan result,
+   * so installing a version leaves them untouched.
    */
   final Map<String, Cause> misnamed = new TreeMap<>();
 
@@ -126,8 +127,8 @@ final class FileSetScanResult {
    * Clears the error that blocks publishing because a directory has the sticky bit.
    *
    * <p>Call this if the scan is used only for the check command, which the sticky bit does not
-   * affect. Otherwise the error would fail the check, and a failed check discards the local edits.
-   * That would not even remove the sticky bit.
+   * affect. Otherwise the check would fail and the local edits would be discarded for nothing,
+   * because discarding them does not remove the sticky bit.
    */
   void ignoreStickyBitOnDirectories() {
     stickyBitError = null;

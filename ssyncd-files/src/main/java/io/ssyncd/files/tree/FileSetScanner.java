@@ -131,9 +131,10 @@ final class FileSetScanner {
         boolean unused = named && scanResult.ignored.add(path);
         if (excludes.isExcludedOnlyBecauseOfVimTestFileName(path)
             && isNeitherMissingNorEmptyRegularFile(file)) {
-          // vim tests write access by creating an empty file named 4913, so that name is excluded.
-          // This file has content and therefore belongs to a user. Report it as unpublishable: it
-          // cannot be replicated, because members that run ssyncd 1.0.0 ignore that name.
+          // The name 4913 is excluded, because vim creates an empty file with that name to test
+          // write access. The file found here is not empty, so it belongs to a user. Report it as
+          // unpublishable. It cannot be replicated, because members that run ssyncd 1.0.0 ignore
+          // that name.
           scanResult.addPathWithUnsupportedName(path, Cause.RESERVED);
         }
       } else if (!named) {

@@ -164,10 +164,11 @@ final class FileSetWatcher implements Closeable {
   }
 
   /**
-   * Processes the pending inotify events while a directory scan is running. Unlike {@link
-   * #processEvents}, this method never stops the timer for the maximum publishing delay. The scan
-   * may still find a file that is open for writing, and that timer limits how long such a file
-   * delays publishing.
+   * Processes the pending inotify events while a directory scan is running.
+   *
+   * <p>A timer limits how long changing or open files may delay publishing. Unlike {@link
+   * #processEvents}, this method never stops that timer, because the scan may still find a file
+   * that is open for writing.
    */
   void processEventsDuringScan() {
     if (drainEvents()) {
@@ -247,8 +248,8 @@ final class FileSetWatcher implements Closeable {
                   ((Path) key.watchable()).resolve((Path) event.context()));
         }
       }
-      // reset() returns false if the watched directory was deleted. Count the deletion as a change
-      // only if the directory was still in the set of watched directories.
+      // reset() returns false if the watched directory was deleted. Count the deletion as a change,
+      // unless this class had already stopped watching the directory.
       if (!key.reset()) {
         any |= keys.remove(key);
       }
@@ -280,8 +281,8 @@ final class FileSetWatcher implements Closeable {
     processEvents();
     scanBeganQuiet = hasQuietPeriodElapsed();
     debouncer.onScanStart(scanBeganQuiet);
-    // While files keep changing, the scan leaves them out of publishing. Keep the "changed" flag
-    // set in that case, so that another scan picks them up once they stop changing.
+    // Files that keep changing are left out of publishing. If there are such files, keep the
+    // "changed" flag set, so that a later scan publishes them once they stop changing.
     changed = debouncer.isContinuouslyChanging() && !scanBeganQuiet;
     unstablePathChanged = false;
     scannedNanos = nanoClock.getAsLong();

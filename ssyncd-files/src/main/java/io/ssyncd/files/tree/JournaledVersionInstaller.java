@@ -244,9 +244,9 @@ final class JournaledVersionInstaller {
       FileSetScanResult live)
       throws IOException {
     long installedVersion = trees.base().version();
-    // Choose the version against which local edits are detected, which is normally the installed
-    // version. If this member published the file set's first version, none is installed yet. Use
-    // the incoming version then, because it was made from this directory.
+    // Local edits are normally detected by comparison with the installed version. If this member
+    // published the file set's first version, no version is installed yet. In that case compare
+    // with the incoming version, because it was made from this directory.
     boolean authored = installedVersion == 0 && plan.backUpUneditedFiles();
     Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
     Map<String, TreeEntry> merged = trees.merged().byPath();
@@ -276,10 +276,10 @@ final class JournaledVersionInstaller {
       Map<String, String> remote =
           RevertedLocalChanges.findUndoneDeletionsAndPermissionChanges(
               base, trees.incoming().byPath(), merged);
-      // "remote" holds the incoming deletions, owner changes and mode changes that lost against
-      // local edits. Report them as conflicts, except for files that a user also deleted locally
-      // and then created again. Such a file is newer than the deletion, so it does not conflict
-      // with it.
+      // "remote" holds the incoming deletions, owner changes and mode changes that the merge
+      // dropped in favour of local edits. Report them as conflicts. Skip files that a user deleted
+      // locally and then created again, because the new file is more recent than the incoming
+      // deletion.
       remote.keySet().removeIf(history::wasDeleted);
       conflictCopies.recordRevertedDeletionsAndMetadataEdits(
           remote, Cause.EDITED_HERE, installedVersion, plan.version());
@@ -289,8 +289,8 @@ final class JournaledVersionInstaller {
 
   /**
    * Creates a conflict copy of each file that a rolled-back version had changed, so that the
-   * rollback does not lose those edits. The contents come from the blob store. Skips a change that
-   * the live directory still has, or that already has a conflict copy.
+   * rollback does not lose the version's changes. The contents come from the blob store. Skips a
+   * change that the live directory still has, or that already has a conflict copy.
    */
   void saveRolledBackChangesAsConflictCopies(
       long version, Manifest rolledBackManifest, Manifest manifestBeforeChanges)

@@ -71,9 +71,10 @@ final class LiveDirectoryUpdate {
    * Creates the update without changing the disk.
    *
    * @param root the path of the live directory
-   * @param live the scan of the live directory
-   * @param tree the opened live directory
-   * @param metadataTree the opened {@code .ssyncd} directory, which contains the staged version
+   * @param live the result of scanning the live directory
+   * @param tree an open handle for modifying the live directory
+   * @param metadataTree an open handle for the {@code .ssyncd} directory, which contains the staged
+   *     version
    */
   LiveDirectoryUpdate(
       Path root,
@@ -198,7 +199,10 @@ final class LiveDirectoryUpdate {
 
   /** What to do with a directory that cannot be deleted because it still has contents. */
   private enum NonEmptyDirectoryAction {
-    /** Moves the directory to a conflict copy, because the new version needs its path. */
+    /**
+     * Saves the directory as a conflict copy by moving it away, because the new version puts
+     * something else at the same path.
+     */
     PRESERVE,
 
     /** Leaves the directory in place, and records that it is no longer part of the file set. */
@@ -240,9 +244,9 @@ final class LiveDirectoryUpdate {
   private void installDirectory(TreeEntry entry) throws IOException {
     if (statOrNull(entry.path()) == null) {
       if (!wasSubtreeUpToDateWhenScanned(
-          // The directory is missing. If the last scan still found it complete and up to date, a
-          // user has just deleted it, so keep that deletion as a local edit. Otherwise create the
-          // directory.
+          // The directory is missing. If the last scan found it complete and up to date, a user
+          // must have deleted it since the scan. Keep such a deletion as a local edit. Otherwise
+          // create the directory.
           entry)) {
         installNewDirectory(entry);
       }
@@ -299,17 +303,17 @@ final class LiveDirectoryUpdate {
       return;
     }
     if (!ThreeWayMerge.hasSameContent(
-        // The merge chose this member's edited content over the incoming file. Leave the content
-        // alone, and set only the owner and mode.
+        // The merge of the incoming version with the local edits kept this file's local content. Do
+        // not rewrite the file; set only its owner and mode.
         entry, sent)) {
       tree.setFileOwnerAndMode(entry);
       return;
     }
     FileStat current = statOrNull(path);
     String source = version + "/" + path;
-    // Create the replacement file now if the staged file cannot be used. There are two cases: the
-    // file was not staged because the live file was up to date at that time, or the staged file
-    // lacks a local change of owner or mode that the merge has kept.
+    // Create the replacement file now if there is no usable staged file. Staging skips a file whose
+    // live copy is already up to date. A staged file is also unusable if it lacks a local change of
+    // owner or mode that the merge has kept.
     if (!staged.isStaged(path) || !entry.equalsIgnoringTime(sent)) {
       staged.stageSingleEntryAtTemporaryPath(entry);
       source = VersionStagingDirectory.SINGLE_ENTRY_NAME;
@@ -370,9 +374,9 @@ final class LiveDirectoryUpdate {
 
   /**
    * Returns the cause to record for a conflict copy (the backup of an overwritten file). Normally
-   * this is the cause of the installation. A rollback is an exception if a user edited the file
-   * after the failed version was installed. That edit was not part of the failed version, so its
-   * cause is {@code CONFLICT}.
+   * this is the cause of the installation. During a rollback, the cause is {@code CONFLICT} instead
+   * if a user edited the file after the failed version was installed, because that edit was not
+   * part of the failed version.
    */
   private Cause chooseConflictCopyCause(@Nullable TreeEntry found) {
     return plan.cause() == Cause.ROLLED_BACK

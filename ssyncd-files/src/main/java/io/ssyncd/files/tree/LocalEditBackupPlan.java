@@ -20,8 +20,8 @@ import java.nio.file.Path;
  */
 record LocalEditBackupPlan(long version, Cause cause, boolean backUpUneditedFiles) {
   /**
-   * Returns the stored plan for a version. If there is none, returns a plan that moves all local
-   * edits to conflict copies.
+   * Reads the plan for installing {@code version} from {@code file}. If the file is missing or
+   * holds no plan for that version, returns a plan that moves all local edits to conflict copies.
    */
   static LocalEditBackupPlan read(Path file, long version) throws IOException {
     String stored;

@@ -104,8 +104,8 @@ final class LocalEditDebouncer {
 
   /**
    * Returns the time until the directory must be scanned even if no inotify event arrives. Such
-   * scans are needed while files keep changing. Publishing waits for those files to be closed, and
-   * the watcher receives no event when that happens.
+   * scans are needed while files keep changing. Publishing waits until those files are closed, but
+   * the watcher receives no event when a file is closed.
    */
   long nanosUntilScanDue(long now) {
     if (holding) {

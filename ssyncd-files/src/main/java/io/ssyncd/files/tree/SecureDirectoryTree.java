@@ -107,17 +107,17 @@ final class SecureDirectoryTree implements Closeable {
   }
 
   /**
-   * Replaces the file or symbolic link at {@code path} with {@code source} from the metadata
-   * directory. If the file system supports an atomic exchange, the old file is kept in the metadata
-   * directory under the name {@link #OUTGOING}.
+   * Replaces the file or symbolic link at {@code path} with the one at {@code stagedPath} in the
+   * metadata directory. If the file system supports an atomic exchange, the old file is kept in the
+   * metadata directory under the name {@link #OUTGOING}.
    */
   void replaceWithStagedFile(SecureDirectoryTree metadataTree, String stagedPath, String path)
       throws IOException {
     writeObserver.beforeWrite("rename " + path);
     copyAclToStagedReplacement(root.resolve(path), metadataTree.root.resolve(stagedPath));
     // First move the new file from the staging directory to the temporary name OUTGOING, and then
-    // exchange it with the old file. The exchange puts the old file where the new one was. If that
-    // were the staging directory, crash recovery would mistake the old file for the new one.
+    // exchange it with the old file. A direct exchange would put the old file into the staging
+    // directory, where crash recovery would mistake it for the new file.
     SecureDirectoryStream<Path> metadataStream = metadataTree.levels.getLast().stream();
     metadataTree
         .openParent(stagedPath)

@@ -36,9 +36,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The files of a new version, written to a staging directory before they are installed. The staging
- * directory is {@code .ssyncd/VERSION} inside the file set's directory, so both are on the same
- * mount. It is accessible only to root, and gets that name only when it is complete. Not
- * thread-safe.
+ * directory lies inside the file set's directory, so both are on the same mount. It is accessible
+ * only to root. It is written under a temporary name, and renamed to {@code .ssyncd/VERSION} once
+ * it is complete. Not thread-safe.
  */
 final class VersionStagingDirectory {
   /**

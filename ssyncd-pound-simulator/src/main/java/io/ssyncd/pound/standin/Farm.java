@@ -88,15 +88,20 @@ public record Farm(String name, List<Listener> listeners, List<Service> globalSe
     }
 
     /**
-     * Returns the URL path prefix of this service when it is at the given position in a listener.
+     * Returns the URL path prefix of a service that belongs to a listener. The prefix is {@code
+     * path}, or is derived from {@code position} if {@code path} is empty.
+     *
+     * @param position the service's index within its listener
      */
     public String urlPrefixAsListenerService(int position) {
       return path.isEmpty() ? "/s" + position + "/" : path;
     }
 
     /**
-     * Returns the URL path prefix of this service when it is at the given position among the global
-     * services.
+     * Returns the URL path prefix of a global service, which belongs to no listener. The prefix is
+     * {@code path}, or is derived from {@code position} if {@code path} is empty.
+     *
+     * @param position the service's index among the global services
      */
     public String urlPrefixAsGlobalService(int position) {
       return path.isEmpty() ? "/g" + position + "/" : path;

@@ -6,8 +6,9 @@ import io.ssyncd.pound.standin.Farm.Service;
 import java.util.Locale;
 
 /**
- * Renders a farm as a pound.cfg that Pound 2.8a.15 accepts, for tests and the demo. Unless it has
- * an explicit path, service number N of a listener matches URLs that start with {@code /sN/}.
+ * Renders a farm as a pound.cfg that Pound 2.8a.15 accepts, for tests and the demo. A service may
+ * have an explicit path. Otherwise it matches URLs that start with {@code /sN/}, where N is the
+ * service's number within its listener.
  */
 public final class PoundCfgWriter {
   private final StringBuilder out = new StringBuilder();

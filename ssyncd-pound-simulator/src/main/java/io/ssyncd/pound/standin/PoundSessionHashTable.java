@@ -18,7 +18,10 @@ final class PoundSessionHashTable {
   /** The minimum number of allocated buckets. A new hash table uses only half of them. */
   private static final int MIN_BUCKETS = 16;
 
-  /** The load factor is a fixed-point number, in units of 1/256 entry per bucket. */
+  /**
+   * The value that represents a load factor of one entry per bucket. Load factors are scaled by
+   * this value, so that they can be stored as integers.
+   */
   private static final int LOAD_UNIT = 256;
 
   /** At or above this load factor, an insertion first splits a bucket. */
@@ -51,8 +54,9 @@ final class PoundSessionHashTable {
   private int inUse = MIN_BUCKETS / 2;
 
   /**
-   * The number of buckets before the current round of splits. Linear hashing splits each bucket
-   * once per round, which doubles this number. Always a power of two.
+   * The number of buckets in use at the start of the current round of splits, always a power of
+   * two. Linear hashing grows the table by splitting one bucket at a time. A round ends when each
+   * bucket has been split once, and this number then doubles.
    */
   private int level = MIN_BUCKETS / 2;
 
@@ -148,8 +152,9 @@ final class PoundSessionHashTable {
   }
 
   /**
-   * Visits every entry like {@link #forEach}, but suspends the merging of buckets unless the table
-   * is almost empty. The action can therefore remove many entries safely.
+   * Visits every entry like {@link #forEach}, and lets the action remove many entries safely. A
+   * removal can normally merge two buckets, which would move entries during the iteration. Merging
+   * is therefore suspended unless the table is almost empty.
    */
   void forEachAllowingRemovals(Consumer<SessionEntry> action) {
     mergeLoad = 0;

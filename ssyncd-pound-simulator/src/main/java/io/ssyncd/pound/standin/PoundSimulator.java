@@ -44,8 +44,9 @@ public final class PoundSimulator implements Closeable {
   public record SimulatorOptions(
       Duration sweepInterval, LongSupplier clock, long seed, boolean simulateWriteCost) {
     /**
-     * Uses Pound's expiry interval ({@code EXPIRE_TO}) and the system clock, and does not imitate
-     * Pound's slow writes.
+     * The default options. They use the system clock, and delete expired sessions every 60 s, as
+     * Pound does ({@code EXPIRE_TO}). They do not imitate the CPU time that Pound needs to store a
+     * session.
      */
     public static final SimulatorOptions DEFAULT =
         new SimulatorOptions(Duration.ofSeconds(60), () -> System.currentTimeMillis() / 1000, 1);

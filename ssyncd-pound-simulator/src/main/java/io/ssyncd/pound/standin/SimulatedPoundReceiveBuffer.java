@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class SimulatedPoundReceiveBuffer {
   /**
-   * The size in bytes of Pound's receive buffer. It is far larger than the maximum length that a
-   * frame can declare (32,767 bytes).
+   * The size in bytes of Pound's receive buffer. A frame can declare a length of at most 32,767
+   * bytes, so the buffer holds many frames.
    */
   static final int CAPACITY = 65_555 * 100;
 
@@ -203,10 +203,10 @@ final class SimulatedPoundReceiveBuffer {
   }
 
   /**
-   * Returns the session key with the garbage bytes that Pound would read after it when the key has
-   * no terminating NUL. In Pound's memory, the key is followed by the malloc header (block size and
-   * flag bits) of the block that holds the backend address. Pound reads that header up to its first
-   * zero byte.
+   * Returns the session key plus the garbage bytes that Pound would append if the key has no
+   * terminating NUL. Pound then reads past the key into the next heap block, which holds the
+   * backend address. The garbage is that block's malloc header (size and flag bits), up to the
+   * first zero byte.
    */
   private static byte[] simulateReadPastUnterminatedKey(byte[] key, int backendAddressLength) {
     int block = Math.max(32, (backendAddressLength + 8 + 15) & ~15) | 5;

@@ -145,8 +145,8 @@ final class SimulatorSessionEventStream implements SimulatorEventSender {
   }
 
   /**
-   * Writes a length byte followed by the value. Like Pound, writes nothing at all for an empty
-   * value. Session keys and backend addresses are never empty, so they always get a length byte.
+   * Writes a length byte followed by the value. For an empty value, even the length byte is
+   * omitted, as in Pound. That case never occurs for session keys and backend addresses.
    */
   private void putLengthPrefixed(byte[] value) {
     if (value.length > 0) {

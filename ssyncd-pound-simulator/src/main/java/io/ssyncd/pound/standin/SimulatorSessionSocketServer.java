@@ -202,7 +202,10 @@ final class SimulatorSessionSocketServer implements Closeable {
     }
   }
 
-  /** Reads the available bytes. Returns false if the peer has hung up, even if data arrived too. */
+  /**
+   * Reads the available bytes, and returns whether the client is still connected. The result is
+   * false after a hang-up, even if this call read data before the hang-up.
+   */
   private boolean readAndCheckStillConnected(SocketChannel connection) {
     try {
       int count = connection.read(received);

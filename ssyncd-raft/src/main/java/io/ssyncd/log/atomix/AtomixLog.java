@@ -299,7 +299,10 @@ public final class AtomixLog implements ReplicatedLog {
         .toList();
   }
 
-  /** Describes a member from the configuration alone, before any contact with it. */
+  /**
+   * Builds a member's status from the configuration alone, for use while the log is not running.
+   * Every other member is reported as an unreachable follower.
+   */
   private LogMember logMemberFromConfig(String name, LogConfig.MemberAddress address) {
     boolean self = name.equals(config.member());
     return new LogMember(

@@ -24,9 +24,9 @@ import org.jspecify.annotations.Nullable;
  * read on another thread could crash the process, because a memory-mapped segment may be unmapped
  * meanwhile.
  *
- * <p>After each read, the cursor peeks at the next entry. That moves Atomix's log reader into the
- * segment that it will read next. {@link RaftLogCompactor} relies on this position when log
- * compaction deletes old segments.
+ * <p>After each read, the cursor peeks at the next entry. This moves Atomix's log reader out of a
+ * segment that it has finished, and into the segment with the next entry. {@link RaftLogCompactor}
+ * relies on the reader being there when it deletes old segments.
  */
 final class AtomixLogCursor implements LogCursor {
   /**

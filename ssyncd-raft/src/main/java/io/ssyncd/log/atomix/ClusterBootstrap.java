@@ -26,10 +26,13 @@ import org.slf4j.LoggerFactory;
  * <ul>
  *   <li>A majority, including this member, has no log, and no reachable member has one. These
  *       members form a new cluster from the configuration.
- *   <li>Another member has a log and lists this member. This member adopts that member list and
- *       copies the log. If it is already a voter, it has lost its data directory and first needs
- *       responses from enough other voters, see {@link VotingRestrictionAfterLogLoss}.
+ *   <li>Another member has a log, and its member list includes this member. This member adopts that
+ *       list and copies the log.
  * </ul>
+ *
+ * <p>In the second case, the cluster may already count this member as a voter. That means that this
+ * member has lost its data directory. It then first waits for responses from enough other voters,
+ * see {@link VotingRestrictionAfterLogLoss}.
  *
  * <p>A member that is not listed, or gets no responses, keeps polling and never forms a cluster
  * alone. Runs on the thread of {@link RaftPeerProber}.

@@ -153,8 +153,8 @@ final class EmbeddedRaftServer {
                 "raft-service-" + config.member() + "-%d", SERVICE_THREADS, log),
             dependencies.voteAndAckFiles().votes(),
             dependencies.logWriteComponents());
-    // Make the log directory private to its owner, because Atomix creates world-readable files.
-    // OwnFiles.close only changes permissions; it closes no file.
+    // Remove the group and other permissions from the log directory and its files, because Atomix
+    // creates world-readable files. Despite its name, this call closes no file.
     OwnFiles.close(config.directory());
     context.setElectionTimeout(config.electionTimeout());
     context.setHeartbeatInterval(config.heartbeat());
@@ -353,8 +353,8 @@ final class EmbeddedRaftServer {
   }
 
   /**
-   * Asks the current leader to step down and stands for election, see {@link
-   * SuccessorElectionStarter}.
+   * Starts a leadership transfer to this member: asks the current leader to step down, and then
+   * stands for election. Fails if this member is not a voter. See {@link SuccessorElectionStarter}.
    */
   CompletableFuture<Void> takeOverLeadership() {
     takeoverRequestedNanos = System.nanoTime();

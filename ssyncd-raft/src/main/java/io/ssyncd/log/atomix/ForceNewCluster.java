@@ -21,13 +21,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Rewrites the stored membership to a single-member cluster before the log is opened, so that an
- * operator can continue with one survivor. The log is unchanged, so terms and indexes keep
- * increasing. All its entries become committed, because this member alone is now a majority.
+ * Rewrites the stored membership to a single-member cluster, so that an operator can continue with
+ * one survivor. This happens before the log is opened. The log is unchanged, so terms and indexes
+ * keep increasing. Every entry in the log becomes committed, because this member alone is now a
+ * majority.
  *
- * <p>This violates Raft's membership rules (Raft paper, section 6), because the former members
- * could still form a majority. It is safe only with a new cluster name, which makes old and new
- * members reject each other.
+ * <p>The rewrite violates Raft's membership rules (Raft paper, section 6), because the former
+ * members could still form a majority. It is safe only with a new cluster name, which makes this
+ * member and the former members reject each other.
  */
 final class ForceNewCluster {
   private static final Logger log = LoggerFactory.getLogger(ForceNewCluster.class);
@@ -58,9 +59,8 @@ final class ForceNewCluster {
       }
       Serializer serializer = Serializer.using(RaftKryoRegistrations.STORAGE);
       Configuration raft = serializer.decode(storedConfiguration);
-      // When the log is replayed, membership changes up to the log index of the stored member list
-      // are ignored. Store the new single-member list with the highest known index, so that no old
-      // membership change can overwrite it.
+      // Give the new member list the highest known log index. Log replay ignores membership changes
+      // up to the stored list's index, so no old change can overwrite the new list.
       long index = Math.max(lastLogIndex, Math.max(raft.index(), before.index()));
       TreeMap<String, LogConfig.MemberAddress> self = new TreeMap<>();
       self.put(config.member(), config.self());

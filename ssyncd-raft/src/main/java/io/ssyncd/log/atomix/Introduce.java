@@ -8,8 +8,8 @@ import java.net.InetSocketAddress;
 import java.util.Optional;
 
 /**
- * The client that sends a join request, with which a host asks a running member whether it may join
- * the cluster. A host with an empty or outdated Raft log uses it.
+ * Sends a join request, which asks a running member whether this host may join the cluster. A host
+ * sends one if its Raft log is empty or outdated.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */

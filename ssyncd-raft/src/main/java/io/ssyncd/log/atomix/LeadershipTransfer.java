@@ -16,8 +16,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Initiates a leadership transfer. In Atomix, the successor asks the leader to step down and then
- * stands for election, so the request goes to the successor.
+ * Initiates a leadership transfer by sending a request to the successor, not to the leader. In
+ * Atomix, the successor drives the transfer: it asks the leader to step down and then stands for
+ * election.
  */
 final class LeadershipTransfer {
   private static final Logger log = LoggerFactory.getLogger(LeadershipTransfer.class);
@@ -126,9 +127,10 @@ final class LeadershipTransfer {
   }
 
   /**
-   * Attempts a leadership transfer to one member, and waits for the result. Returns true if the
-   * transfer succeeded or the thread was interrupted, and false if the caller should try the next
-   * member.
+   * Attempts a leadership transfer to one successor, and waits for the result.
+   *
+   * @return true if the caller should stop, because the transfer succeeded or the thread was
+   *     interrupted; false if the caller should try the next successor
    */
   private boolean tryTransfer(String successor, Duration timeout) {
     try {

@@ -302,8 +302,9 @@ final class LocalRaftMember {
    * timeout. If this member is itself that leader, returns whether a quorum responded within that
    * time.
    *
-   * <p>This tells a planned leadership transfer from a failover. A failover can start only after
-   * contact with the leader is lost, because followers reject pre-votes until then.
+   * <p>When the leader changes, recent contact with the old leader indicates a planned leadership
+   * transfer. A failover happens only after contact is lost, because followers reject pre-votes
+   * while they are in contact with their leader.
    */
   private boolean hasRecentLeaderContact(String leader) {
     Duration window =

@@ -43,9 +43,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ServerContext extends RaftContext {
   /**
-   * A load monitor that always reports high load. Atomix postpones its automatic snapshots under
-   * high load, so this monitor disables them. The monitor's constructor requires a thread. That
-   * thread is not needed afterwards and is closed immediately.
+   * A load monitor that always reports high load. This suppresses Atomix's automatic snapshots,
+   * which Atomix postpones under high load. The monitor's constructor requires a thread, but the
+   * monitor does not need it later, so the thread is closed immediately.
    */
   private final LoadMonitor highLoadMonitor;
 

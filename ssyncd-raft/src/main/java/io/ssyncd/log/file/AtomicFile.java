@@ -29,7 +29,10 @@ public final class AtomicFile {
      * still have its old content.
      */
     CONTENT,
-    /** The directory is also synced after the rename, so the new content is durable on return. */
+    /**
+     * The content is synced before the rename, and the directory after it. The new content is
+     * therefore durable when the call returns.
+     */
     CONTENT_AND_DIRECTORY
   }
 

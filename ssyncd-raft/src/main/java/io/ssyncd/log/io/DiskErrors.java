@@ -11,11 +11,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Recognises errors of the disk or the file system, after which a retry can succeed. A wrong path,
- * missing permissions and damaged contents are not such errors.
+ * Recognises disk errors and file system errors. A retry can succeed after such an error. A wrong
+ * path, missing permissions and corrupt file contents do not count as such errors.
  *
- * <p>Java does not expose {@code errno}, and the C library translates its messages. The
- * classification therefore relies on an exception's type and origin where possible.
+ * <p>Java does not expose {@code errno}, and the C library's error messages depend on the locale.
+ * This class therefore relies on an exception's type and origin, instead of its message, where
+ * possible.
  */
 public final class DiskErrors {
   /** Limits the walk along an exception's cause chain, which can contain a cycle. */

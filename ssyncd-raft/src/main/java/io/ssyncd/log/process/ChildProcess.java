@@ -14,8 +14,8 @@ public final class ChildProcess implements AutoCloseable {
   private final Process process;
 
   /**
-   * Finds the program's descendant processes. Null unless {@link ProcessLauncher#trackDescendants}
-   * was called.
+   * Finds the program's descendant processes. Null unless {@link
+   * ProcessLauncher#trackDescendantsForLaterKill} was called.
    */
   private final @Nullable ProcessTracker tracker;
 
@@ -38,7 +38,10 @@ public final class ChildProcess implements AutoCloseable {
     return process;
   }
 
-  /** Returns whether the program exited within the timeout. It is not killed otherwise. */
+  /**
+   * Waits for the program to exit, and returns whether it exited within the timeout. This method
+   * never kills the program.
+   */
   public boolean awaitExit(Duration timeout) throws InterruptedException {
     return process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS);
   }

@@ -55,8 +55,9 @@ public final class LocalClearCommandExecutor implements TableListener {
       CompletableFuture.completedFuture(new TreeMap<>());
 
   /**
-   * The last failure for each farm or record kind, so that success for one does not hide another's
-   * failure.
+   * For each farm or record kind, the warning about the last failed deletion of its local records.
+   * The warnings are kept separately, so that a successful deletion for one does not hide a failure
+   * for another.
    */
   private final Map<Feed, Warning> failures = new ConcurrentHashMap<>();
 

@@ -45,8 +45,9 @@ public final class PurgeCoordinator {
   private static final long POLL_INTERVAL_MS = 100;
 
   /**
-   * The size of one padding entry. A purge appends a few hundred such entries to start a new log
-   * segment, so that the segment with the purged records can be deleted.
+   * The size of one padding entry. A purge appends a few hundred such entries to fill the current
+   * log segment. The Raft log then starts a new segment, and the one with the purged records can be
+   * deleted.
    */
   private static final int PADDING_BYTES = 96 * 1024;
 

@@ -19,8 +19,8 @@ public final class ReplicaFreshness {
     this.directory = directory;
     this.upToDateAtMs = directory.readLastUpToDateTimeMs().orElse(0);
     this.index = directory.readLastUpToDateLogIndex();
-    // The loaded time is already on disk. Mark it as saved, so that the file is not rewritten until
-    // this process has caught up with the Raft log.
+    // The time that was just read from disk needs no saving. The file is rewritten only after that
+    // time advances, which happens once this member has caught up with the Raft log.
     this.savedAtMs = upToDateAtMs;
   }
 

@@ -67,9 +67,8 @@ public final class ClockAdjustedTableView implements TableView {
         clock.aheadOfClusterTimeMillis()
             + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
     long aheadOfLeaderMs = -aheadMs.getAsLong();
-    // There are two estimates of this host's clock offset: one from cluster time and one from the
-    // leader's clock. The first is reported as zero whenever it is small. Use the second in that
-    // case, because it is more precise, but only if it is small too.
+    // A small offset from cluster time (the median) is reported as zero. In that case, use the
+    // offset from the leader's clock, which is more precise, provided that it is small too.
     return aheadOfMedianMs == 0 && Math.abs(aheadOfLeaderMs) < HostClock.LEAST_JUMP.toMillis()
         ? aheadOfLeaderMs
         : aheadOfMedianMs;

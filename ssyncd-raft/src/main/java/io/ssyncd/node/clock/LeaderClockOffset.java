@@ -37,9 +37,8 @@ public final class LeaderClockOffset {
   static final Duration MIN_CORRECTION = Duration.ofMillis(5);
 
   /**
-   * The maximum age up to which the current offset estimate is kept although newer, less precise
-   * measurements arrive. Clocks drift apart by only about 3 ms in this time, which is too little to
-   * need a correction.
+   * How long a clock offset estimate is preferred over newer but less precise measurements. Clocks
+   * drift apart by only about 3 ms in this time, which is too little to need a correction.
    */
   static final Duration ESTIMATE_RETENTION = Duration.ofMinutes(1);
 

@@ -31,7 +31,7 @@ public final class LeaderClockTimestampConverter {
   private @Nullable CompletableFuture<Void> currentRun;
 
   /**
-   * @param table the replicated state with unconverted timestamps
+   * @param table the replicated state, with timestamps not converted to this host's clock
    * @param intake the queue that submits this term's changes to the Raft log
    * @param drained supplies a future that completes when the queued changes are committed
    */
@@ -56,10 +56,10 @@ public final class LeaderClockTimestampConverter {
   }
 
   /**
-   * Stops tracking the offset to the previous leader's clock if that clock agrees with this host's
-   * clock.
+   * Makes this host's clock the reference for record timestamps, but only if it agrees with the
+   * previous leader's clock.
    *
-   * @return true if the clocks agree, so that the record timestamps need no conversion
+   * @return true if the clocks agree, so that the timestamps need no conversion
    */
   public boolean switchToLocalClockIfOldLeaderClockAgrees() {
     boolean same = clock.leaderClockAheadOfLocalMs() == 0;

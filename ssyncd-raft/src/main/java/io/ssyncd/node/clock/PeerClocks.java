@@ -23,7 +23,10 @@ final class PeerClocks {
 
   private final HostClock clock;
 
-  /** For each member, how far its wall clock is ahead of this host's monotonic clock. */
+  /**
+   * Each other member's wall-clock time minus this host's monotonic time. The monotonic clock is
+   * the reference, so that a step of this host's wall clock does not affect the values.
+   */
   private final Map<String, Long> aheadOfMonotonicMs = new HashMap<>();
 
   private long previousOwnMs;
@@ -37,9 +40,9 @@ final class PeerClocks {
    * Updates the cluster time, which is the median of all members' clocks. Call several times a
    * second.
    *
-   * @param members the members with their clock offsets. The list must be newer than the previous
-   *     call, or its offsets could predate a step of this host's clock that this call does not
-   *     detect.
+   * @param members the members with their clock offsets. Obtain this list after the previous call.
+   *     A call detects only those steps of this host's clock that occurred since the previous call,
+   *     so an older list could hold offsets from before an earlier step.
    */
   void updateClusterTime(List<LogMember> members, String self) {
     OptionalLong own = clock.aheadOfSteadyMillis();

@@ -38,7 +38,8 @@ final class ActiveReplicaComparisons implements TableListener {
 
   /**
    * Registers a comparison with another member. The replicated state is copied when the log entry
-   * with this request ID is applied. Returns false if too many comparisons are registered.
+   * whose request ID equals {@code comparisonId} is applied. Returns false if too many comparisons
+   * are registered.
    */
   synchronized boolean registerComparisonUnlessAtLimit(UUID comparisonId) {
     releaseExpiredComparisons();

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param scopes all farms, tables and maps for which either member has records
  * @param records the differing records, up to the requested limit
  * @param more whether further records differ
- * @param rest descriptions of differences outside the records, such as in which farms are being
- *     replicated
+ * @param rest descriptions of the differences that do not concern records, such as a farm whose
+ *     replication is started on only one member
  */
 public record TableDiff(
     String first,

@@ -73,7 +73,10 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     thread.allowCoreThreadTimeOut(true);
   }
 
-  /** Registers this object as the Raft log's only handler for requests from other members. */
+  /**
+   * Starts responding to other members' comparison requests. This registers the object with the
+   * Raft log, which has only one request handler.
+   */
   public void begin() {
     raft.answer(this);
   }

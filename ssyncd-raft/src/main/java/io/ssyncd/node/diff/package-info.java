@@ -1,11 +1,13 @@
 /**
- * Finds the records that differ between two members. Both members freeze a copy of their replicated
- * state at the same log entry (a mark). The coordinating member compares the digests of each farm,
- * table and map, then those of hash buckets, and finally the records in differing buckets. Start
- * with {@link io.ssyncd.node.diff.TableDiffs}.
+ * Finds the records that differ between two members. Start with {@link
+ * io.ssyncd.node.diff.TableDiffs}.
+ *
+ * <p>Both members copy their replicated state when they apply the same log entry. The member that
+ * runs the comparison first compares the digests of each farm, table and map. It then compares the
+ * digests of hash buckets, and finally the records in the buckets that differ.
  *
  * <p>Session keys that could contain passwords are compared but not shown. A member takes part in
- * at most two comparisons at once, and releases a frozen copy one minute after the last request.
+ * at most two comparisons at once, and releases its copy one minute after the last request.
  */
 @NullMarked
 package io.ssyncd.node.diff;

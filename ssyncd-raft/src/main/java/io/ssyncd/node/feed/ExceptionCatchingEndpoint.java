@@ -29,8 +29,8 @@ final class ExceptionCatchingEndpoint {
   private final @Nullable Endpoint endpoint;
 
   /**
-   * Limits the rate of error logging for this endpoint alone, so that one endpoint's errors cannot
-   * suppress another's.
+   * Limits how often the wrapped {@link Endpoint}'s exceptions are logged. Each endpoint has its
+   * own limit, so that one endpoint's errors cannot suppress another's.
    */
   private final RepeatedFailure internalErrors = new RepeatedFailure();
 
@@ -47,7 +47,8 @@ final class ExceptionCatchingEndpoint {
   }
 
   /**
-   * Returns the unguarded endpoint, for a caller that handles failures itself.
+   * Returns the wrapped {@link Endpoint}. Exceptions from calls on it are not caught, so the caller
+   * must handle them.
    *
    * @throws IOException if the endpoint could not be opened
    */
@@ -58,7 +59,10 @@ final class ExceptionCatchingEndpoint {
     return endpoint;
   }
 
-  /** Returns the query's result, or {@code fallback} if the endpoint is missing or throws. */
+  /**
+   * Runs the query on the wrapped {@link Endpoint}. Returns {@code fallback} if the endpoint could
+   * not be opened or the query throws an exception.
+   */
   <T> T queryOrFallback(Function<Endpoint, T> query, T fallback) {
     try {
       return endpoint == null ? fallback : query.apply(endpoint);
@@ -68,7 +72,10 @@ final class ExceptionCatchingEndpoint {
     }
   }
 
-  /** Evaluates the condition. The result is false if the endpoint is missing or throws. */
+  /**
+   * Tests the wrapped {@link Endpoint} with the condition. Returns false if the endpoint could not
+   * be opened or the condition throws an exception.
+   */
   boolean isOpenAndMatches(Predicate<Endpoint> condition) {
     return queryOrFallback(condition::test, /* fallback= */ false);
   }

@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Computes whether this host could take over one farm or record kind after a failover. The result
- * combines three inputs: the endpoint's check of the local proxy or kernel, the outcome of the last
- * write, and the number of unwritten records. Runs on the node thread.
+ * combines three inputs: a check of the local proxy or kernel, the outcome of the last write, and
+ * the number of unwritten records. Runs on the node thread.
  */
 public final class FeedReadiness {
 
@@ -36,20 +36,22 @@ public final class FeedReadiness {
 
   /**
    * Whether the proxy has run on this standby for {@link #MIN_STANDBY_UPTIME} since its replication
-   * started.
+   * started. If so, a proxy that is not running is no longer assumed to have been stopped on
+   * purpose.
    */
   private boolean ranOnStandby;
 
   /**
-   * Whether the proxy disconnected unexpectedly. A proxy that exits after this member stepped down
-   * is assumed to have been stopped on purpose.
+   * Whether the proxy disconnected unexpectedly and has not reconnected. A disconnect is expected
+   * if this member was the leader during the connection and has since stepped down. The proxy is
+   * then assumed to have been stopped on purpose.
    */
   private boolean failed;
 
   /**
-   * The total number of failed writes at the last time that a host problem, such as a missing
-   * nftables map, was reported. Those failures are attributed to that problem. Any later failure
-   * has an unknown cause.
+   * The number of failed writes that are attributed to a known host problem, such as a missing
+   * nftables map. It is set to the total number of failed writes whenever such a problem is
+   * reported. Any later failure has an unknown cause.
    */
   private long explainedFailures;
 
@@ -60,12 +62,14 @@ public final class FeedReadiness {
   /**
    * This member's role and its settings for one farm or record kind.
    *
-   * @param caughtUp whether the member has applied the committed log once since its start
-   * @param configured whether this host's configuration names the farm or kind
-   * @param writtenOnPromotion whether {@code promotion.write} includes the kind
+   * @param caughtUp whether the member has caught up with the Raft log at least once since it
+   *     started
+   * @param configured whether this host's configuration names the farm or record kind
+   * @param writtenOnPromotion whether {@code promotion.write} includes the record kind
    * @param standbySyncEnabled whether standby sync is enabled
    * @param syncIntervalExceedsOneSecond whether the standby sync interval exceeds one second
-   * @param vipFollowsLeader whether a track file moves the VIP to the leader
+   * @param vipFollowsLeader whether ssyncd writes a keepalived track file that moves the VIP to the
+   *     leader
    */
   public record RoleAndSettings(
       boolean isLeader,
@@ -204,8 +208,8 @@ public final class FeedReadiness {
   }
 
   /**
-   * Computes the readiness of a proxy whose endpoint does not implement {@link
-   * io.ssyncd.node.Endpoint#readiness}.
+   * Computes the failover readiness of a proxy whose plug-in has no readiness check of its own; see
+   * {@link io.ssyncd.node.Endpoint#readiness}.
    */
   private Readiness computeFallbackProxyReadiness() {
     if (local.source().isProxyFailingToSendSessionEvents()) {
@@ -225,9 +229,9 @@ public final class FeedReadiness {
     SinkWriteHealthTracker health = local.health();
     if (health.state() == SinkState.FAILED && !local.backlog().isWriting()) {
       String reason = "the last write to Pound or the kernel failed and will be retried";
-      // Report "catching up" if a host problem that has since been fixed caused all failed writes.
-      // The retry should then succeed, and this state makes a planned handover wait for it. "Not
-      // ready" would get the handover refused.
+      // If all failed writes are attributed to a host problem that has since been fixed, the retry
+      // should succeed. Report "catching up" in that case, so that a planned handover waits for the
+      // retry. With "not ready", the handover would be refused.
       return health.status().failures() <= explainedFailures
           ? Readiness.catchingUp(reason, 0, Duration.ZERO)
           : Readiness.notReady(reason);

@@ -78,9 +78,10 @@ public final class FeedSink {
   }
 
   /**
-   * Returns the farms, tables or maps whose local records another program has removed. For example,
-   * a firewall reload empties kernel tables. If the result is not empty, this method also adds all
-   * records to the backlog of records to write.
+   * Returns the farms, tables or maps that another program has emptied on this host, as a firewall
+   * reload does with kernel tables.
+   *
+   * <p>If there are any, this method also marks all records as unwritten.
    */
   Set<Scope> pollScopesFlushedByOtherPrograms() {
     Set<Scope> emptied = endpoint.queryOrFallback(end -> end.sink().emptied(), Set.of());

@@ -20,8 +20,8 @@ public final class FeedSource {
   private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
 
   /**
-   * How long after the endpoint is opened a missing connection is assumed to be still in progress,
-   * rather than failed.
+   * The time allowed for the first connection to Pound or the kernel. Until it has passed, a
+   * missing connection does not count as a failure.
    */
   private static final Duration CONNECT_GRACE = Duration.ofSeconds(20);
 

@@ -38,8 +38,8 @@ public final class FeedWriter {
     /** A new leader's write, which is retried until it succeeds or the term ends. */
     PROMOTION,
     /**
-     * A follower's periodic write, which is retried. Being cancelled by an election or by client
-     * traffic does not count as a failure.
+     * A follower's periodic write, which is retried if it fails. A cancellation by an election or
+     * by client traffic does not count as a failure.
      */
     STANDBY_SYNC,
     /**
@@ -129,8 +129,8 @@ public final class FeedWriter {
       throw new FencedException(feed + ": no records were written because " + order.fence().why());
     }
     // A dry run, or an operator's write of only some farms or tables, does not bring all records up
-    // to date. Such a write therefore bypasses the backlog, which counts the records that remain to
-    // be written.
+    // to date. Such a write must therefore not reduce the backlog, which is the count of unwritten
+    // records.
     if (order.dryRun() || !(order.routine() || order.scopes().isEmpty())) {
       return List.copyOf(end.sink().write(order));
     }
@@ -200,8 +200,8 @@ public final class FeedWriter {
   }
 
   /**
-   * Stops all writes, closes the endpoint and then calls {@code onClosed}. The endpoint is closed
-   * on the writer thread, because closing can block on the proxy.
+   * Stops all writes, closes the access to Pound or the kernel, and then calls {@code onClosed}.
+   * Closing runs on the writer thread, because it can block on the proxy.
    */
   void close(Runnable onClosed) {
     tasks.close(

@@ -44,7 +44,10 @@ public final class FollowerTrafficDetector {
     return warning;
   }
 
-  /** Samples the event counters and updates the warning. Call at least once per sampling window. */
+  /**
+   * Samples the number of session events from each local Pound, and updates the warning that
+   * clients are using a follower. Call at least once per sampling window.
+   */
   public void sampleTrafficAndUpdateWarning(boolean isLeader, List<LocalFeed> feeds) {
     if (isLeader) {
       samples.clear();
@@ -83,8 +86,8 @@ public final class FollowerTrafficDetector {
 
   private TrafficSample takeSample(LocalFeed localFeed) {
     // A follower that can forward sessions to the leader keeps writing to Pound while clients use
-    // it. Those writes cause session events too, which would look like traffic. On such a follower,
-    // count only the events that clients cause.
+    // it. Pound sends session events because of those writes too, and they would look like client
+    // traffic. On such a follower, count only the session events that clients cause.
     boolean standby = localFeed.standbyForwardingSwitch().canForwardToLeader();
     long events =
         standby

@@ -79,11 +79,12 @@ final class ForwardedRecordWriter {
   }
 
   /**
-   * Returns the number of forwarded records that are not yet written to Pound or the kernel. A
-   * lasting backlog makes the leader report that it is catching up.
+   * Returns the number of forwarded records that are not yet written to Pound or the kernel. If
+   * this number stays above 0, the leader reports that it is catching up.
    *
-   * <p>Returns 0 while writes are throttled. Sessions from health checks keep arriving then, so a
-   * healthy leader would otherwise appear to be catching up forever.
+   * <p>Returns 0 while writes are throttled. Standbys then keep forwarding the sessions that health
+   * checks create, so the queue would rarely be empty. A healthy leader would appear to be catching
+   * up forever.
    */
   private long countUnwrittenRecords() {
     return leaderTerm.hasEnded() || pollScheduled ? 0 : pending.size() + recordsInFlight;

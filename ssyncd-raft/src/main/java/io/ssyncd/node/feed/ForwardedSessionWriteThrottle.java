@@ -14,15 +14,14 @@ import java.time.Duration;
  */
 final class ForwardedSessionWriteThrottle {
   /**
-   * Forwarded sessions are written to a busy Pound only during short time windows. This is the
-   * length of one window. It is long enough to write all sessions that are forwarded during a
-   * handover.
+   * The length of one time window in which forwarded sessions may be written to a busy Pound. A
+   * window is long enough to write all sessions that are forwarded during a handover.
    */
   static final Duration WINDOW = Duration.ofSeconds(10);
 
   /**
-   * Forwarded sessions are written to a busy Pound only during short time windows. At most one such
-   * window starts in this period.
+   * The minimum time between the starts of two windows in which forwarded sessions may be written
+   * to a busy Pound; see {@link #WINDOW}.
    */
   static final Duration PERIOD = Duration.ofMinutes(10);
 

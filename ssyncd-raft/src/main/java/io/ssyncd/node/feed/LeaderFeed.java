@@ -22,9 +22,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Drives the replication of one farm, or one group of kernel tables or maps, during one leader
- * term. The leader first writes the replicated records to its Pound or kernel, with retries. It
- * then replicates the local changes.
+ * Runs the leader's replication of one farm, or one group of kernel tables or maps, for one term.
+ * The leader first writes the replicated records to its Pound or kernel, with retries. It then
+ * replicates the local changes.
  *
  * <p>Each term gets a new instance, so that callbacks from an old term have no effect. Confined to
  * the node thread.
@@ -63,7 +63,10 @@ public final class LeaderFeed {
    * records to Pound or the kernel, and then replicates local changes.
    */
   enum PromotionPhase {
-    /** The write waits for the record kinds that come earlier in the configured order. */
+    /**
+     * The records are not being restored yet, because other record kinds come earlier in the
+     * configured order.
+     */
     WAITING,
     /** The replicated records are being written to Pound or the kernel. */
     WRITING,
@@ -84,8 +87,9 @@ public final class LeaderFeed {
    * @param table the replicated state, with timestamps not converted to this host's clock
    * @param rebase converts the timestamps of kernel records to this host's clock; shared by all
    *     farms and record kinds in this term
-   * @param onPhaseChange called on the node thread after a change of the {@link PromotionPhase}
-   *     that may let the leader's promotion advance
+   * @param onPhaseChange called on the node thread when the leader should re-evaluate its
+   *     promotion, for example after a write or a timestamp conversion has ended, or the proxy has
+   *     restarted
    */
   public LeaderFeed(
       LocalFeed local,
@@ -280,7 +284,10 @@ public final class LeaderFeed {
     }
   }
 
-  /** Stops ingest and schedules a new write, because the restarted proxy has no sessions. */
+  /**
+   * Stops replicating local changes and schedules a restore of the replicated sessions, because the
+   * restarted proxy has no sessions.
+   */
   private void onProxyRestarted() {
     // Restore the sessions both while local changes are replicated (INGESTING) and while that
     // replication is paused (WRITTEN). A paused replication would otherwise resume from an empty

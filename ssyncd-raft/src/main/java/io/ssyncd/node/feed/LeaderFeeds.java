@@ -113,7 +113,10 @@ public final class LeaderFeeds {
     return feeds.values().stream().allMatch(LeaderFeed::areRecordsRestored);
   }
 
-  /** Returns how many records the last writes refused or read back with another value. */
+  /**
+   * Returns how many records the last writes to Pound and the kernel failed to restore. Each of
+   * these records was either not written, or was missing or different when read back.
+   */
   public long countUnrestoredRecords() {
     return feeds.values().stream().mapToLong(LeaderFeed::countUnrestoredRecords).sum();
   }
@@ -148,9 +151,9 @@ public final class LeaderFeeds {
   }
 
   /**
-   * Makes a source report its local records again if some were rejected because the cluster had
-   * reached its record limit. This happens only once the record count is below the low watermark;
-   * see {@link RecordCountLimiter#isRecordCountBelowLowWatermark}.
+   * Requests a full resync of each farm or record kind that had records rejected because of a
+   * record limit. The resync is postponed until the record count is below the low watermark; see
+   * {@link RecordCountLimiter#isRecordCountBelowLowWatermark}.
    */
   public void resyncIfRecordCountFellBelowLimit(RecordCountLimiter limits) {
     for (LeaderFeed feed : feeds.values()) {

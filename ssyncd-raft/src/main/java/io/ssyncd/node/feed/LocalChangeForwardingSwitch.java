@@ -41,8 +41,8 @@ public final class LocalChangeForwardingSwitch {
   /** Queues locally created records until they are forwarded to the leader. Thread-safe. */
   public interface ForwardingQueue extends StandbyIntake {
     /**
-     * Queues a local record for forwarding to the next leader. Called for a record that this member
-     * read as the leader, if the record's commit was not confirmed before replication stopped.
+     * Queues a local record for forwarding to the next leader. Called when this member stops
+     * replicating as the leader, for each local record whose commit it has not seen confirmed.
      */
     void requeueForForwardingToLeader(SessionRecord record);
 

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LocalFeed {
   /**
-   * How often the endpoint checks whether Pound or the kernel would reject any replicated records.
+   * The interval between checks of whether Pound or the kernel would reject any replicated records.
    */
   private static final Duration COMPATIBILITY_CHECK_INTERVAL = Duration.ofSeconds(10);
 
@@ -55,9 +55,9 @@ public final class LocalFeed {
   private long comparedNanos = System.nanoTime() - COMPATIBILITY_CHECK_INTERVAL.toNanos();
 
   /**
-   * @param endpoint the source and sink; null if they could not be opened
-   * @param openError the error if the endpoint could not be opened
-   * @param timer runs the write timeouts
+   * @param endpoint reads and writes the local Pound or kernel; null if it could not be opened
+   * @param openError why {@code endpoint} could not be opened; null if it is open
+   * @param timer enforces {@code writeTimeout}
    * @param writeTimeout the timeout of a write, including its time in the queue
    */
   LocalFeed(
@@ -108,8 +108,8 @@ public final class LocalFeed {
   }
 
   /**
-   * Returns the object that computes whether this host could take over this farm or record kind
-   * after a failover. Only the node thread may run that computation.
+   * Returns the failover readiness check for this farm or record kind on this host. Only the node
+   * thread may run the check.
    */
   public FeedReadiness readiness() {
     return readiness;
@@ -124,14 +124,18 @@ public final class LocalFeed {
   }
 
   /**
-   * Runs a non-blocking query on the endpoint. Returns {@code fallback} if the endpoint is not open
-   * or throws an exception, which is logged.
+   * Runs a non-blocking query on the {@link Endpoint}, which accesses the local Pound or kernel.
+   * Returns {@code fallback} if the endpoint is not open or the query throws an exception. The
+   * exception is logged.
    */
   public <T> T queryEndpoint(Function<Endpoint, T> query, T fallback) {
     return endpoint.queryOrFallback(query, fallback);
   }
 
-  /** Runs a non-blocking action on the endpoint if it is open, and logs any exception. */
+  /**
+   * Runs a non-blocking action on the {@link Endpoint}, which accesses the local Pound or kernel.
+   * Does nothing if the endpoint is not open. An exception is logged instead of thrown.
+   */
   public void invokeEndpoint(Consumer<Endpoint> action) {
     endpoint.runIfOpen(action);
   }

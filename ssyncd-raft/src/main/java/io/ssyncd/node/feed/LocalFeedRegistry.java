@@ -37,10 +37,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens and closes the local endpoint of each replicated farm and record kind: those configured or
- * started by an operator, minus those stopped. Endpoints are open on every balancer, regardless of
- * its role. Confined to the node thread, except for {@link #feedsIncludingThoseThatFailedToOpen},
- * {@link #mayContainSecret}, {@link #describeRecordsThatFailedToRestore}, {@link
+ * Opens and closes an endpoint for each replicated farm and record kind. An endpoint is the plug-in
+ * code that accesses the local Pound or kernel. Endpoints are open on every balancer, regardless of
+ * its role.
+ *
+ * <p>A farm or record kind is replicated if it is configured or an operator has started it, unless
+ * an operator has stopped it.
+ *
+ * <p>Confined to the node thread, except for {@link #feedsIncludingThoseThatFailedToOpen}, {@link
+ * #mayContainSecret}, {@link #describeRecordsThatFailedToRestore}, {@link
  * #tooManyFarmsAndRecordKindsWarning} and the {@link HostRecords} methods.
  */
 public final class LocalFeedRegistry implements HostRecords {
@@ -64,7 +69,10 @@ public final class LocalFeedRegistry implements HostRecords {
   private final Listener listener;
   private final SortedMap<Feed, LocalFeed> live = new TreeMap<>();
 
-  /** The feeds that are being closed, each with a future that completes when it is closed. */
+  /**
+   * The farms and record kinds whose access to Pound or the kernel is being closed. Each future
+   * completes when closing has finished.
+   */
   private final SortedMap<Feed, CompletableFuture<Void>> closing = new TreeMap<>();
 
   private final Map<Feed, IngestQueueCounters> counters = new HashMap<>();
@@ -84,14 +92,14 @@ public final class LocalFeedRegistry implements HostRecords {
    */
   public interface Listener {
     /**
-     * Called after an attempt, successful or not, to open the local endpoint of a farm or record
-     * kind.
+     * Called after each attempt to open access to Pound or the kernel for a farm or record kind,
+     * even if the attempt failed.
      */
     void onOpened(LocalFeed feed);
 
     /**
-     * Called before the local endpoint of a farm or record kind is closed. The listener must not
-     * use {@code feed} afterwards.
+     * Called before the access to Pound or the kernel is closed for a farm or record kind. The
+     * listener must not use {@code feed} afterwards.
      */
     void beforeEndpointCloses(LocalFeed feed);
   }
@@ -127,7 +135,8 @@ public final class LocalFeedRegistry implements HostRecords {
   /**
    * Applies a reloaded configuration.
    *
-   * @param endpointFactories the endpoint factories to use from now on
+   * @param feeds the farms and record kinds that the new configuration names
+   * @param endpointFactories the factories that open access to Pound or the kernel from now on
    * @param shouldReopen selects the farms, or groups of tables or maps, to close and reopen
    */
   public void applyReloadedConfiguration(
@@ -142,14 +151,18 @@ public final class LocalFeedRegistry implements HostRecords {
     reconcileEndpointsWithReplicationState();
   }
 
-  /** Returns all active feeds in sorted order, including those whose endpoint failed to open. */
+  /**
+   * Returns all farms and record kinds that are being replicated, in sorted order. Includes those
+   * whose access to Pound or the kernel could not be opened.
+   */
   public List<LocalFeed> feedsIncludingThoseThatFailedToOpen() {
     return publishedFeeds;
   }
 
   /**
-   * Returns the farms, and groups of tables or maps, that have one of the given record kinds and
-   * whose endpoint is open. The result follows the order of {@code kinds}.
+   * Returns the farms, and groups of tables or maps, that have one of the given record kinds. Omits
+   * those whose access to Pound or the kernel could not be opened. The result follows the order of
+   * {@code kinds}.
    */
   public List<LocalFeed> listOpenFeedsOfKinds(Collection<Kind> kinds) {
     return kinds.stream()
@@ -221,7 +234,11 @@ public final class LocalFeedRegistry implements HostRecords {
     return missing.isEmpty() ? null : String.join("; ", missing);
   }
 
-  /** Describes the running or failed writes on this host, or returns null if there are none. */
+  /**
+   * Describes the records that may be missing from this host's Pound or kernel, because a new
+   * leader's restore is still running or the last write failed. Returns null if neither is the
+   * case.
+   */
   public @Nullable String describeUnfinishedWrites() {
     List<String> all =
         publishedFeeds.stream()
@@ -234,8 +251,8 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /**
-   * Opens the endpoint of each farm or record kind whose replication was started, and closes the
-   * endpoint of each one whose replication was stopped.
+   * Opens access to Pound or the kernel for each farm or record kind whose replication was started.
+   * Closes that access for each one whose replication was stopped.
    */
   public void reconcileEndpointsWithReplicationState() {
     if (closed) {
@@ -329,8 +346,8 @@ public final class LocalFeedRegistry implements HostRecords {
 
   /**
    * Closes the connection to one Pound, or to one group of kernel tables or maps. Closing can
-   * block, so it runs on that feed's writer thread. The feed is not reopened until closing has
-   * finished, because two connections to one Pound interfere with each other.
+   * block, so it runs on the connection's writer thread. The connection is not reopened until
+   * closing has finished, because two connections to one Pound interfere with each other.
    */
   private void close(LocalFeed localFeed) {
     live.remove(localFeed.feed());

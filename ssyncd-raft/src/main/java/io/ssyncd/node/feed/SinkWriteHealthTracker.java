@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class SinkWriteHealthTracker {
   /**
-   * After a write has failed to restore some records, ssyncd checks at this interval whether those
-   * records are still in the replicated state.
+   * The interval between checks of whether the records that a write failed to restore are still in
+   * the replicated state. Once they are gone, the write no longer counts as incomplete.
    */
   private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(10);
 
@@ -91,9 +91,9 @@ public final class SinkWriteHealthTracker {
   }
 
   /**
-   * Called when the write with which a new leader restores its records is cancelled. Resets the
-   * sink's state from WRITING to IDLE. Other writes could not change the state while that write
-   * ran, and now can again.
+   * Called when a new leader's restore of its records is cancelled. Resets the state from WRITING
+   * to IDLE. Also lets other writes change the state again, which they may not do during such a
+   * restore.
    */
   synchronized void onPromotionCancelled() {
     promotionWrite = null;
@@ -153,7 +153,10 @@ public final class SinkWriteHealthTracker {
     loggedReasons = reasons;
   }
 
-  /** Returns how many records the last write refused or read back with another value. */
+  /**
+   * Returns how many records the last write failed to restore. Each of these records was either not
+   * written, or was missing or different when read back.
+   */
   synchronized long countUnrestoredRecords() {
     return reports.stream().mapToLong(report -> report.refused() + report.mismatched()).sum();
   }
@@ -182,9 +185,9 @@ public final class SinkWriteHealthTracker {
   /**
    * Stores the error of an aborted write without setting the state to FAILED.
    *
-   * <p>If the aborted write was a new leader's restore of its records, this method also calls
-   * {@link #onPromotionCancelled}. Otherwise no other write could change the state until the
-   * restore is retried, which may not happen soon.
+   * <p>While a new leader restores its records, no other write may change the state. If the aborted
+   * write was such a restore, this method lifts that restriction by calling {@link
+   * #onPromotionCancelled}, because the restore may not be retried soon.
    */
   synchronized void recordWriteErrorWithoutMarkingFailed(Object writeToken, String error) {
     lastError = error;
@@ -237,8 +240,8 @@ public final class SinkWriteHealthTracker {
     synchronized (this) {
       if (!anyLeft
           && status()
-              // If the status has changed during the scan above, another write has finished and the
-              // scan's result may be outdated.
+              // The records were scanned above without holding the lock. If the status has changed
+              // meanwhile, another write has finished and the scan's result may be outdated.
               .equals(now)) {
         transitionTo(SinkState.VERIFIED);
       }
@@ -263,8 +266,8 @@ public final class SinkWriteHealthTracker {
   }
 
   /**
-   * Returns whether this member, as a new leader, is still restoring its records, or whether the
-   * last write failed.
+   * Returns true in two cases: this member is a new leader that is still restoring its records, or
+   * the last write failed.
    */
   synchronized boolean isRestoringOrLastWriteFailed() {
     return state == SinkState.WRITING || state == SinkState.FAILED;

@@ -199,7 +199,8 @@ public final class StandbySyncScheduler implements TableListener {
     if (busy) {
       return "Pound is receiving client traffic";
     }
-    // A recent leader may still have clients, unless the VIP is known to be on another host.
+    // If this member was the leader a moment ago, it may still have clients, unless the VIP is
+    // known to be on another host.
     boolean led =
         lastLeaderNanos != null && nowNanos - lastLeaderNanos < SERVING_GRACE_PERIOD.toNanos();
     return led && where.mayHoldVip()
@@ -272,8 +273,9 @@ public final class StandbySyncScheduler implements TableListener {
             ? batch.mutations()
             : entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
     if (!mutations.isEmpty()) {
-      // Report changed records to the sinks (Pound and kernel writers) in every Raft role. If this
-      // member wins an election, the sinks must know which records still need writing.
+      // Report the changed records to the code that writes Pound and the kernel, even if this
+      // member is not a follower. After winning an election, the member must know which records
+      // still need writing.
       feeds
           .feedsIncludingThoseThatFailedToOpen()
           .forEach(local -> local.sink().onRecordsChanged(mutations));

@@ -23,7 +23,10 @@ import org.jspecify.annotations.Nullable;
  * other methods run on the node thread.
  */
 final class StandbySyncTracker {
-  /** If more tables or maps than this have changed, the next write covers all of them. */
+  /**
+   * The maximum number of changed tables or maps that are tracked individually. If more have
+   * changed, the next write also covers the unchanged ones.
+   */
   private static final int MAX_DIRTY_SCOPES = 256;
 
   /**

@@ -44,9 +44,9 @@ final class UnwrittenRecordEstimator {
   private static final int IMMEDIATE_REPORT_FACTOR = 2;
 
   /**
-   * How long a moderate backlog of unwritten records must persist before it lowers this member's
-   * failover readiness, so that one slow write raises no alarm. A backlog is moderate if writing it
-   * would take between 1 and {@link #IMMEDIATE_REPORT_FACTOR} times {@link Readiness#MAX_DELAY}.
+   * How long the estimated time to write the backlog must stay above {@link Readiness#MAX_DELAY}
+   * before this member's failover readiness is lowered. The delay keeps one slow write from raising
+   * an alarm. It does not apply to a much larger backlog; see {@link #IMMEDIATE_REPORT_FACTOR}.
    */
   private static final Duration GRACE_PERIOD = Duration.ofSeconds(2);
 
@@ -81,8 +81,8 @@ final class UnwrittenRecordEstimator {
   private @Nullable Long excessSinceNanos;
 
   /**
-   * The counter values at the start of a write to Pound or the kernel. A successful write covers
-   * everything that these values count. Only later changes remain in the backlog.
+   * The backlog's counters at the start of a write to Pound or the kernel. If the write succeeds,
+   * the changes and losses counted here leave the backlog, and only later ones remain.
    *
    * @param recordChangeCount the number of changes to the replicated records so far
    * @param contentLossCount how many times Pound or the kernel has lost all its records so far, for
@@ -146,7 +146,10 @@ final class UnwrittenRecordEstimator {
     }
   }
 
-  /** Updates the estimated write time per record. A large write counts as several samples. */
+  /**
+   * Updates the estimated write time per record, which is the median of the recent samples. A write
+   * yields one sample for every {@link #SAMPLE_RECORDS} records, so large writes have more weight.
+   */
   private void updateWriteTimeEstimate(long records, long nanosPerRecord) {
     long weight = Math.max(records / SAMPLE_RECORDS, nanosPerRecord < recordNanos ? 1 : 0);
     for (int i = 0; i < Math.min(weight, SAMPLES); i++) {

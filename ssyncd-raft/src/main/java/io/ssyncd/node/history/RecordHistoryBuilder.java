@@ -22,7 +22,10 @@ final class RecordHistoryBuilder {
   /** The keys under which the replicated state currently holds this record. */
   private final List<SessionKey> currentKeys = new ArrayList<>();
 
-  /** The keys under which the record exists at the current position of the log scan. */
+  /**
+   * Those of the record's equivalent keys (see {@link Aliases}) that exist at the current position
+   * of the log scan.
+   */
   private final Set<SessionKey> liveKeys = new HashSet<>();
 
   private final Deque<RecordChange> changes = new ArrayDeque<>();
@@ -34,7 +37,7 @@ final class RecordHistoryBuilder {
   private @Nullable RecordChange origin;
 
   /**
-   * @param key any one of the record's keys
+   * @param key any one of the record's equivalent keys; see {@link Aliases}
    * @param maxChanges the maximum number of changes to keep
    * @param fromTheBeginning whether the log starts at index 1, so that the record is known to be
    *     absent initially
@@ -118,8 +121,9 @@ final class RecordHistoryBuilder {
   }
 
   /**
-   * Returns one history for each key under which the record currently exists, or a single history
-   * if it was deleted.
+   * Returns the record's history once for each of its equivalent keys that is in the replicated
+   * state. The histories differ only in their key. Returns a single history if the record was
+   * deleted.
    */
   List<RecordHistory> build() {
     List<RecordChange> all = new ArrayList<>(changes);

@@ -55,7 +55,8 @@ final class RecordHistoryLogScan {
   }
 
   /**
-   * Discards all collected changes and restarts the scan.
+   * Discards all collected changes and restarts the scan. Called at the start, and whenever the
+   * next entries to scan have been compacted away.
    *
    * @param index the oldest index that the Raft log still contains
    */

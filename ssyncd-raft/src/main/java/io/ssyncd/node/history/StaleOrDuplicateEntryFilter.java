@@ -51,13 +51,14 @@ final class StaleOrDuplicateEntryFilter {
   }
 
   /**
-   * Discards the filter's assumption about the current leader if the given batch contradicts it.
+   * Forgets the inferred leader if the given batch shows that a newer leader had already taken
+   * over.
    *
    * <p>Log compaction can delete the entry with which the current leader took over. The filter then
-   * assumes that the first remaining batch came from that leader. A later batch contradicts this if
-   * its leader is newer, and also took over in the compacted part of the log.
+   * infers the leader from the first remaining batch. That inference is wrong if a later batch
+   * comes from a newer leader that also took over in the compacted part of the log.
    *
-   * @return true if the assumption was discarded
+   * @return true if the inferred leader was forgotten
    */
   boolean discardInferredLeaderIfBatchShowsNewerOne(Entry.Batch batch) {
     boolean refuted = epochAssumed && batch.epoch() > epoch && batch.epoch() < firstLogIndex;
@@ -87,9 +88,10 @@ final class StaleOrDuplicateEntryFilter {
   }
 
   /**
-   * Starts a new leadership period, whose log index is called the epoch. Batch sequence numbers
-   * restart in each period. Called when a leader's first log entry (OPEN) takes effect, and at the
-   * end of a snapshot restore.
+   * Starts a new leadership period, in which batch sequence numbers restart. Called when a leader's
+   * first log entry (OPEN) takes effect, and at the end of a snapshot restore.
+   *
+   * @param index the log index at which the period starts, which is called its epoch
    */
   void setLeaderAndResetBatchSequence(long index, @Nullable String leaderName) {
     epoch = index;

@@ -21,10 +21,11 @@ public final class ForwardedRecordMerger {
   private final FeedIntake intake;
 
   /**
-   * @param localTimeTable the replicated state, with the times of clear and purge commands
-   *     converted to this host's clock
+   * @param table the replicated state, with no times converted
+   * @param localTimeTable the same state, but with the times of clear and purge commands converted
+   *     to this host's clock
    * @param aliases finds a session that is replicated under its other key format. A key names its
-   *     Pound service either by position in pound.cfg or by a label.
+   *     Pound service either by position in pound.cfg or by a stable ID (label).
    */
   public ForwardedRecordMerger(
       TableView table, TableView localTimeTable, HostRecords aliases, IngestBatcher ingest) {

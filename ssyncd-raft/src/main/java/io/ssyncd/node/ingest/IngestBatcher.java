@@ -45,8 +45,8 @@ public final class IngestBatcher {
   private static final Duration COMMIT_INTERVAL = Duration.ofMillis(20);
 
   /**
-   * A batch with at least this many changes, or {@link #LARGE_BATCH_BYTES} bytes, is followed by
-   * the next batch without a pause.
+   * A batch counts as large if it has at least this many changes or {@link #LARGE_BATCH_BYTES}
+   * bytes. After a large batch, the next one does not wait for {@link #COMMIT_INTERVAL}.
    */
   private static final int LARGE_BATCH = 512;
 

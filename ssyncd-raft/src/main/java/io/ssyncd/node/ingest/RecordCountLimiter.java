@@ -18,9 +18,9 @@ import java.util.concurrent.atomic.AtomicLongArray;
  */
 public final class RecordCountLimiter {
   /**
-   * The fraction of the record limit below which rejected records are retried. Once the record
-   * count falls below this fraction, the sources report the records again that were rejected at the
-   * limit.
+   * The fraction of the record limit below which rejected records are retried. When the record
+   * count falls below this fraction, the records that were rejected at the limit are read again
+   * from Pound or the kernel.
    */
   private static final double LOW_WATERMARK_RATIO = 0.95;
 

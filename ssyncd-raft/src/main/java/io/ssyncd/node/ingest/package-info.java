@@ -2,6 +2,8 @@
  * Commits the leader's local changes to the Raft log in batches, within the record limits. Internal
  * API. Start with {@link IngestBatcher}.
  *
+ * <h2>Queues</h2>
+ *
  * <p>Each ingest queue holds the latest change per key, up to 262,144 keys and 96 MiB. A full queue
  * drops changes to keys that are not already queued. When it drains, ssyncd compares all local
  * records with the replicated state (a full resync).
@@ -11,13 +13,17 @@
  * deletion is queued again later, because the source remembers each deletion until the record is
  * gone from the replicated state.
  *
+ * <h2>Batches</h2>
+ *
  * <p>At most one batch is in flight. After a batch of fewer than 512 changes, the next batch waits
  * 20 ms, because the fixed cost of a commit far exceeds the cost of a few records. Revisit this
  * design if full batches (4,096 changes or 128 KiB) become common.
  *
  * <p>If the leader does not know whether a batch was committed, it proposes the identical batch
- * again. If the sequence numbers show a gap or an unexpected duplicate, the leader opens a new
- * epoch and runs a full resync.
+ * again. If the batches' sequence numbers show a gap or an unexpected duplicate, the leader starts
+ * a new period of leadership (an epoch) and runs a full resync.
+ *
+ * <h2>Performance</h2>
  *
  * <p>A batch takes 2.4 ms to commit and apply. Allowing a second batch in flight would be the most
  * effective optimisation, but the code that retries batches and detects missing ones assumes a

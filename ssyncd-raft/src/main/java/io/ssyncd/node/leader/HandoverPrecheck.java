@@ -51,7 +51,7 @@ public record HandoverPrecheck(
         members.find(raft.status().leader()).filter(known -> known.member().reachable());
     // Skip the readiness check if the target cannot become leader, because the transfer itself
     // reports that error. Also skip it if no leader is reachable or the target already leads,
-    // because a handover cannot make service worse then.
+    // because clients then have nothing to lose from the handover.
     if (target.isEmpty() || leader.isEmpty() || leader.get().name().equals(name)) {
       return new TransferCheck(name, Verdict.PROCEED, "");
     }
@@ -59,9 +59,9 @@ public record HandoverPrecheck(
     MemberReadiness leaderReadiness = readinessAsHandoverTarget(leader.get());
     boolean targetHasClients =
         target.get().holdsVip() || (self.equals(name) && hasClients.getAsBoolean());
-    // Refuse a target that is less ready than the leader. Accept it anyway if it already receives
-    // the client traffic and the VIP does not follow the leader, because the handover then moves no
-    // clients.
+    // Refuse a target that is less ready than the leader, unless the handover would move no
+    // clients. It moves none if the target already receives the client traffic and the VIP does not
+    // follow the leader.
     if (MemberReadinessRanking.isSuccessorWorseThanLeader(targetReadiness, leaderReadiness)
         && (vipFollowsLeader || !targetHasClients)) {
       return new TransferCheck(
@@ -94,9 +94,9 @@ public record HandoverPrecheck(
    *
    * <ul>
    *   <li>If the VIP follows the leader, a stopped proxy is always a fault.
-   *   <li>Otherwise it is a fault unless the member reports that the proxy is stopped on purpose.
-   *   <li>A member that runs ssyncd 1.0.0 cannot report that. Unless the VIP follows the leader,
-   *       its proxy is assumed to start when the member becomes leader.
+   *   <li>If the VIP does not follow the leader, a proxy that the member reports as stopped on
+   *       purpose is not a fault. A member that runs ssyncd 1.0.0 cannot report this, so its proxy
+   *       is assumed to start when the member becomes leader.
    * </ul>
    */
   private MemberReadiness readinessAsHandoverTarget(MemberInfo member) {

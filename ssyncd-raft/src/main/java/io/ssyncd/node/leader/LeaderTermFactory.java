@@ -44,8 +44,8 @@ public final class LeaderTermFactory implements PromotionActions {
   /**
    * @param loop the node thread
    * @param ingestThread the thread that batches and proposes changes
-   * @param clock tracks how far the clock that timestamped the replicated kernel records is ahead
-   *     of this host's clock
+   * @param clock tracks how far the timestamps of replicated kernel records are ahead of this
+   *     host's clock
    */
   public LeaderTermFactory(
       NodeConfig config,

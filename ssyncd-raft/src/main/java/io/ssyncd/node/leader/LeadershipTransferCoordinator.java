@@ -139,8 +139,8 @@ public final class LeadershipTransferCoordinator {
       }
       // If the VIP follows the leader, refuse a successor that would leave more clients unserved
       // than this member does. That successor would find this member better prepared, and would
-      // hand leadership straight back. In other setups, accept the successor, because its proxy may
-      // be configured to start only when it becomes leader.
+      // hand leadership straight back. If the VIP does not follow the leader, accept the successor,
+      // because its proxy may be configured to start only when it becomes leader.
       MemberReadiness its =
           members.find(best.get()).map(ClusterMemberView.MemberInfo::readiness).orElse(own);
       if (vipFollowsLeader

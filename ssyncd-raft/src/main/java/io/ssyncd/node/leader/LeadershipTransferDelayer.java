@@ -49,10 +49,10 @@ public final class LeadershipTransferDelayer {
 
   /**
    * Returns a future that completes when the transfer may start, or after {@link #MAX_DELAY} at the
-   * latest. The transfer waits while a member other than the successor still has to commit sessions
-   * that it created without a quorum.
+   * latest. The transfer waits while a member other than {@code target} still has to commit
+   * sessions that it created without a quorum.
    *
-   * @param target the successor, or null for any member but this one
+   * @param target the member that is to become leader, or null for any member but this one
    */
   public CompletableFuture<Void> whenTransferAllowed(@Nullable String target) {
     CompletableFuture<Void> clear = new CompletableFuture<>();

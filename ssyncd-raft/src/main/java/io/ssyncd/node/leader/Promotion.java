@@ -50,8 +50,8 @@ public final class Promotion {
   private static final Logger log = LoggerFactory.getLogger(Promotion.class);
 
   /**
-   * How long a period of leadership (an epoch) must last to reset the restart backoff. That backoff
-   * delays each restart of a promotion for longer than the previous one.
+   * If a promotion is aborted more than this long after it began, the backoff before its restart is
+   * reset. After an earlier abort, the backoff keeps growing.
    */
   private static final Duration STABLE_EPOCH_DURATION = Duration.ofSeconds(30);
 
@@ -238,8 +238,9 @@ public final class Promotion {
   }
 
   /**
-   * Returns whether the given epoch (leadership period) is still the current one and belongs to
-   * this member. A later leader's first log entry or a snapshot restore ends an epoch.
+   * Returns whether the leadership period that began at the given log index is still the current
+   * one and belongs to this member. A later leader's first log entry or a snapshot restore ends a
+   * leadership period.
    */
   private boolean isOwnLeadershipPeriodStillCurrent(long periodStartIndex) {
     return table.epoch() == periodStartIndex && config.name().equals(table.ingester());
@@ -273,8 +274,9 @@ public final class Promotion {
    * <p>A restart is typically needed in two cases:
    *
    * <ul>
-   *   <li>An earlier leader's first log entry (OPEN) was committed late, so the cluster no longer
-   *       accepts this leader's batches of changes.
+   *   <li>An earlier leader's first log entry (OPEN) was committed after this leader's. The cluster
+   *       accepts batches of changes only from the author of the latest OPEN entry, so it rejects
+   *       this leader's batches.
    *   <li>One of this leader's batches is missing from the log.
    * </ul>
    */
@@ -300,7 +302,10 @@ public final class Promotion {
         });
   }
 
-  /** Restarts the promotion after a batch of this leader's changes was rejected. */
+  /**
+   * Handles the rejection of a batch of this leader's changes. The leader can no longer replicate,
+   * so it starts the promotion again as if newly elected.
+   */
   void onIngestFailed(LeaderTerm failedTerm, String why) {
     if (failedTerm == leaderTerm) {
       log.warn(

@@ -80,8 +80,9 @@ public final class QuorumLossSessionRecovery {
   private final ClusterMemberView members;
 
   /**
-   * Whether this member served clients while the cluster had no records. Reset once the member
-   * leads.
+   * Whether this member wants leadership only because it served clients while the cluster had no
+   * records. If so, it stops requesting leadership as soon as the cluster has records. Reset once
+   * the member leads.
    */
   private boolean servedBeforeCluster;
 
@@ -106,8 +107,8 @@ public final class QuorumLossSessionRecovery {
   private volatile @Nullable Warning warning;
 
   /**
-   * @param feeds this host's replicated farms and record kinds
-   * @param write writes the local replica to Pound and the kernel
+   * @param feeds the farms and record kinds that this host replicates
+   * @param write writes this member's copy of the replicated records to Pound and the kernel
    * @param contents tells whether the cluster holds any records
    */
   public QuorumLossSessionRecovery(
@@ -218,8 +219,8 @@ public final class QuorumLossSessionRecovery {
 
   /**
    * Returns whether another member is the leader and receives the client traffic. If so, the
-   * clients' current sessions are on that leader. This host then no longer assumes that it has
-   * sessions from before the cluster was formed, even if it gets the VIP later.
+   * clients' current sessions are on that leader, and the caller clears {@link #mayPredateCluster}
+   * permanently.
    */
   private boolean isAnotherMemberLeadingAndServingClients(LogStatus status) {
     String leader = status.leader();
@@ -250,9 +251,9 @@ public final class QuorumLossSessionRecovery {
 
   private void markServingWithoutQuorum() {
     servedWithoutQuorum = true;
-    // While servedBeforeCluster is set, this member stops requesting leadership once the cluster
-    // has records. Clear the flag, because sessions created without a quorum must be replicated
-    // even if the cluster has records.
+    // Sessions created without a quorum must be replicated even if the cluster has records. Clear
+    // servedBeforeCluster, because that flag would stop the requests for leadership as soon as the
+    // cluster has records.
     servedBeforeCluster = false;
     warning =
         WarningCatalogue.SERVED_ALONE.createWarning(
@@ -339,9 +340,9 @@ public final class QuorumLossSessionRecovery {
   }
 
   /**
-   * Writes the local replica only to the proxies and kernel tables that are out of date. Needless
-   * writes are expensive: if a Pound is serving clients, it must send a full listing of its
-   * sessions after every write.
+   * Writes the local replica to the proxies and kernel tables that are out of date, and skips the
+   * others. Skipping matters, because a Pound that is serving clients must send a full listing of
+   * its sessions after every write.
    */
   private void restoreOutdatedProxiesAndKernelTables() {
     List<LocalFeed> lacking =

@@ -46,8 +46,8 @@ public final class VipHolderHandover {
   private long transferTerm = -1;
 
   /**
-   * Whether the VIP holder is reachable. A new leader normally waits for {@link #WINDOW} until it
-   * can hand leadership to the VIP holder. It waits twice as long if the VIP holder is reachable.
+   * Whether the VIP holder is reachable. A new leader waits up to {@link #WINDOW} for a chance to
+   * hand leadership to the VIP holder, or twice as long if this flag is set.
    */
   private boolean holderReachable;
 

@@ -48,8 +48,8 @@ public final class VipHolderLeadershipRequester {
    */
   public void tick(LogStatus status, boolean holdsVip) {
     long now = System.nanoTime();
-    // If the VIP is configured to follow the leader, a VIP move that matches a change of leader is
-    // expected and does not count as flapping.
+    // If the VIP is configured to follow the leader, it is expected to arrive when this member
+    // leads and to leave when another member leads. Such a move does not count as flapping.
     boolean expected =
         !enabled
             && (holdsVip ? self.equals(status.leader()) : isAnotherMemberLeaderWithQuorum(status));

@@ -2,14 +2,19 @@
  * Handles leadership: the promotion of a new leader, its lease, and leadership transfers. Internal
  * API. Start with {@link Promotion}.
  *
+ * <h2>Start and end of leadership</h2>
+ *
+ * <p>Each leader starts its leadership with a log entry (OPEN). If an earlier leader's OPEN entry
+ * commits late, the current leader starts again with another OPEN entry.
+ *
  * <p>A leader's writes to Pound and the kernel are aborted when its term ends, and the next leader
  * compares its own Pound and kernel with the replicated state. An operator's write on a follower is
- * not aborted by a leader change, because it writes only committed records. Each leader starts its
- * leadership with a log entry (OPEN). If an earlier leader's OPEN entry commits late, the current
- * leader starts again with another OPEN entry.
+ * not aborted by a leader change, because it writes only committed records.
  *
  * <p>The leader's lease lasts one election timeout. If the leader's process was paused for longer,
  * it must confirm its leadership with a read barrier before it renews the lease.
+ *
+ * <h2>Promotion</h2>
  *
  * <p>During a promotion, a new leader writes the replicated records to its Pound proxies and kernel
  * tables. Record kinds are written in the configured order, and the destinations of one kind are
@@ -28,6 +33,8 @@
  *       background for up to five minutes.
  * </ul>
  *
+ * <h2>After a quorum loss</h2>
+ *
  * <p>A balancer that served without a quorum requests leadership when the quorum returns. It first
  * waits two election timeouts, so that keepalived can resolve a duplicate VIP, and then repeats its
  * request for up to two minutes. If another member is elected meanwhile, that member reports itself
@@ -38,6 +45,8 @@
  * <p>Until its sessions are committed, such a balancer would take leadership back after a planned
  * handover. The commands {@code switch}, {@code drain} and {@code maintenance on} therefore wait up
  * to 6 s for that commit.
+ *
+ * <h2>While the cluster has no records</h2>
  *
  * <p>A balancer may already be serving clients before its daemon starts, and the leader of an empty
  * cluster must not take the VIP from it. A leader that has neither the VIP nor records therefore

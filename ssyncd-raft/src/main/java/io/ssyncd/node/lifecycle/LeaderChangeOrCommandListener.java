@@ -8,9 +8,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs a callback on the node thread after a log entry that can change leadership or the set of
- * replicated farms. Such entries are a new leader's first entry (OPEN), operator commands and
- * snapshot restores. The listener itself is called on the thread that applies log entries.
+ * Runs a callback on the node thread when leadership or the set of replicated farms may have
+ * changed. That is the case after a new leader's first log entry (OPEN), an operator command or a
+ * snapshot restore. The listener itself is called on the thread that applies log entries.
  */
 final class LeaderChangeOrCommandListener implements TableListener {
   private final NodeLoop loop;

@@ -5,7 +5,10 @@ import io.ssyncd.node.history.Aliases;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 
-/** Treats two records as the same if this host's proxy identifies them by the same key. */
+/**
+ * Converts keys and records to the form that this host's proxy uses. Two replicated keys thus count
+ * as the same if the proxy identifies them by the same key.
+ */
 record LocalProxyKeyAliases(HostRecords hostRecords) implements Aliases {
   @Override
   public SessionKey key(SessionKey key) {

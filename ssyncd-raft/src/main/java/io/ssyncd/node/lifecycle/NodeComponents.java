@@ -431,8 +431,8 @@ public final class NodeComponents {
   }
 
   /**
-   * Makes standby sync compare all records again, because a new clock offset changes their local
-   * timestamps.
+   * Makes standby sync (a follower's continuous writes to Pound and the kernel) compare all records
+   * again. A new clock offset changes the timestamps that the records must have on this host.
    */
   private void onClockOffsetChanged() {
     standbySync.restored(table.appliedIndex());

@@ -74,7 +74,8 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Opens the local endpoints and starts the periodic tasks. Call after the Raft log has started.
+   * Starts accessing this host's Pound proxies and kernel tables, and starts the periodic tasks.
+   * Call after the Raft log has started.
    */
   public void openEndpointsAndStartPeriodicTasks() {
     NodeLoop loop = components.threads.node();
@@ -274,9 +275,9 @@ public final class NodeEventDispatcher {
       copyBackendStatesFromLeader();
     }
     passLeaderConfigDigestsToLocalEndpoints();
-    // Publish only freshly computed readiness. Before a leader with a fault hands over, it waits
-    // briefly to see whether the other members report the same fault, and an outdated report would
-    // mislead it.
+    // Recompute the readiness before publishing it. A leader with a fault waits only briefly to see
+    // whether the other members report the same fault. An outdated report could make it hand over
+    // to a member that is no better.
     components.readiness.recompute();
     components.statusPublisher.publish();
     components.readinessLog.logChanges(
@@ -302,9 +303,9 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Gives each farm's local endpoint the digest of the leader's configuration of that farm. The
-   * endpoint compares it with the digest of its own configuration. If the digests are equal, a
-   * backend that is missing on this host is missing on the leader too.
+   * Passes the digest of the leader's configuration of each farm to the code that accesses the
+   * farm's local proxy. That code compares it with the digest of the local configuration. Equal
+   * digests show that a backend that is missing on this host is missing on the leader too.
    */
   private void passLeaderConfigDigestsToLocalEndpoints() {
     String leader = components.raft.status().leader();

@@ -27,7 +27,7 @@ final class NodeThreadWatchdog {
 
   /**
    * The minimum number of heartbeats that the node thread must miss before it counts as stalled.
-   * With one heartbeat per {@link #INTERVAL}, that takes 1.5 s, so a pause of one second does not
+   * Six heartbeats at an {@link #INTERVAL} of 250 ms take 1.5 s, so a pause of one second does not
    * move the VIP.
    */
   private static final int MIN_MISSED = 6;

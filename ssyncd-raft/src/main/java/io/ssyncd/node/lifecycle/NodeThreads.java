@@ -12,7 +12,7 @@ import io.ssyncd.node.base.NodeLoop;
  * @param ingest batches changes and proposes them to the Raft log
  * @param vipPoller polls the operating system, mainly for the VIP
  * @param trackFileWriter writes keepalived's track file
- * @param persistence saves when the replica was last up to date
+ * @param persistence writes to disk the time at which the local replica was last up to date
  */
 record NodeThreads(
     NodeLoop node,

@@ -46,8 +46,9 @@ public final class ClusterMemberView {
   private static final int SAMPLES = 128;
 
   /**
-   * How long a former leader is suspected of having crashed, even if it appears reachable.
-   * Detecting a crash takes 1.5 s, and a new leader can be elected sooner than that.
+   * How long a former leader is not chosen as a successor, because it may have crashed and only
+   * appear reachable. Detecting a crash takes 1.5 s, and a new leader can be elected sooner than
+   * that.
    */
   private static final Duration RECENT_LEADER_WINDOW = Duration.ofSeconds(2);
 
@@ -199,9 +200,9 @@ public final class ClusterMemberView {
         MemberReadiness its =
             known.name().equals(self) ? own : readinessIncludingReplicationLag(known);
         // Several members may report the same network fault, but the status should show it only
-        // once. Hide a member's report of lost connectivity if the status already shows an
-        // unreachable member. Also hide a peer's report if this member reports lost connectivity
-        // itself.
+        // once. If the status already shows an unreachable member, hide all reports of lost
+        // connectivity. Otherwise, if this member reports lost connectivity, hide the same report
+        // from its peers.
         boolean explained =
             !allReachable || (reportsConnectivityOutage(own) && !known.name().equals(self));
         boolean repeats = explained && reportsConnectivityOutage(its);
@@ -248,12 +249,12 @@ public final class ClusterMemberView {
   }
 
   /**
-   * Determines whether this host is expected to have an {@linkplain
-   * io.ssyncd.node.Endpoint#presenceOfOptionalHostFeatures optional setup feature}, such as a
-   * source NAT rule. The feature is expected if another member is the leader and has it, or if all
+   * Returns a peer whose setup suggests that this host should have an {@linkplain
+   * io.ssyncd.node.Endpoint#presenceOfOptionalHostFeatures optional feature}, such as a source NAT
+   * rule. This host should have the feature if another member is the leader and has it, or if all
    * other reachable balancers have it.
    *
-   * @return a member that has the feature, or empty if this host is not expected to have it
+   * @return a member that has the feature, or empty if this host need not have it
    */
   public Optional<String> findPeerWithFeatureIfLeaderOrAllPeersHaveIt(String featureName) {
     List<MemberInfo> others =

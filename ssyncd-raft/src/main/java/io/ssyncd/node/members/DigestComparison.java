@@ -42,11 +42,13 @@ final class DigestComparison {
       new MarkedScopes.Marked(0, "0".repeat(16));
 
   /**
-   * Compares the members' state digests at the highest log index that two reachable members have
-   * reported, or else at the highest reported index. The most common digest counts as correct. In a
-   * tie, the leader's digest counts as correct.
+   * Compares the members' state digests at one log index. That index is the highest one for which
+   * two reachable members have reported a digest. If there is no such index, the highest reported
+   * index is used.
    *
-   * @param minIndex the lowest acceptable index; 0 for any
+   * <p>The most common digest counts as correct. In a tie, the leader's digest counts as correct.
+   *
+   * @param minIndex the lowest log index at which to compare; 0 for any
    */
   static DigestReport of(List<ReportedDigest> reports, long minIndex) {
     long index = chooseLogIndexToCompare(reports, minIndex);

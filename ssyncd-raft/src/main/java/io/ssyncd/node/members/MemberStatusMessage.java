@@ -26,16 +26,16 @@ import org.jspecify.annotations.Nullable;
  * @param configurations the digest of each farm's configuration
  * @param purgedIndex the last log index of the newest purge whose records are gone from the
  *     member's disk; 0 if none
- * @param stateDigest the digest of the replicated state at the newest marker entry; null before the
- *     first
+ * @param stateDigest the digest of the replicated state at the newest log entry that requested a
+ *     digest; null if there is no such entry
  * @param supportedFormats the supported log entry formats beyond those of the first release; see
  *     {@link UpgradeGate}
  * @param maintenance the backends that operators enabled or disabled, by farm; see {@link
  *     Endpoint#maintenance}
  * @param services the status messages of the cluster services, by service code
- * @param readiness what a failover to the member would cost
- * @param parts the {@linkplain Endpoint#presenceOfOptionalHostFeatures optional parts} that the
- *     host has
+ * @param readiness how a failover to the member would affect clients
+ * @param parts the {@linkplain Endpoint#presenceOfOptionalHostFeatures optional features} that the
+ *     host has, such as a source NAT rule
  * @param release the software version, such as {@code 1.1.0}; null if not reported
  */
 public record MemberStatusMessage(

@@ -35,8 +35,8 @@ final class ReadinessCodec {
   static final int MAX_BYTES = 3 * 1024;
 
   /**
-   * The name under which problems are summarised in one entry when they do not all fit into the
-   * member status message.
+   * The resource name of the entry that summarises all problems that do not fit into the member
+   * status message.
    */
   static final String OVERFLOW = "other subjects";
 

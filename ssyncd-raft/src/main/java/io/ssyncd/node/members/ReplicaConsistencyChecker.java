@@ -75,8 +75,8 @@ public final class ReplicaConsistencyChecker {
       return null;
     }
     TableMark newest = marks.get(marks.size() - 1);
-    // Report the digest of each farm, table and map together with the overall digest, but only if
-    // all were computed at the same log index. That is not the case if the overall digest was
+    // Include the digests of the individual farms, tables and maps only if they were computed at
+    // the same log index as the overall digest. That is not the case if the overall digest was
     // loaded from a snapshot, or if a newer comparison has just replaced the individual digests.
     SortedMap<Scope, MarkedScopes.Marked> scopes =
         table

@@ -23,7 +23,8 @@ public final class SuccessorSelector {
   /**
    * @param vipFollowsLeader whether the VIP moves to the leader; if false, leadership has to stay
    *     with the VIP holder
-   * @param serviceLag returns how far a member is behind in file sets and datasets
+   * @param serviceLag takes a member's name and returns the total replication lag of its file sets
+   *     and datasets
    */
   public SuccessorSelector(
       ClusterMemberView members,

@@ -83,8 +83,8 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   }
 
   /**
-   * Returns whether records of this kind may be proposed, which requires that no member's release
-   * is too old to read them.
+   * Returns whether records of this kind may be proposed. Every member must run a release that can
+   * read them, unless the replicated state already uses this kind.
    */
   public boolean mayPropose(Kind kind) {
     return kind.isReadByAll() || mayProposeEntriesOfFormat(kind.code());
@@ -115,8 +115,9 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   /**
    * Returns whether the replicated state already contains data in the given log entry format.
    *
-   * <p>For the format {@link #LABELS} (sessions with stable service IDs), this check scans all
-   * Pound sessions. The caller therefore repeats it only after a leader change or a backup restore.
+   * <p>For the format {@link #LABELS} (sessions with stable service IDs), this check is expensive,
+   * because it scans all Pound sessions. The caller therefore repeats it only after a leader change
+   * or a backup restore.
    */
   private boolean doesReplicatedStateUseFormat(int formatCode) {
     return formatCode == LABELS
@@ -155,11 +156,14 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
    * Returns the members that block a new log entry format, for the status output:
    *
    * <ul>
-   *   <li>Members that run an older release are always listed.
-   *   <li>Members that have sent no status message are listed only on a leader that has tried to
-   *       use the format. For stable service IDs ({@link #LABELS}), they are listed only after
-   *       {@link #UNREACHABLE_GRACE_PERIOD}, because sessions still replicate in the older format.
+   *   <li>A member that runs an older release is always listed.
+   *   <li>A member that has sent no status message is listed only if this member leads and has
+   *       tried to use the format.
    * </ul>
+   *
+   * <p>For stable service IDs ({@link #LABELS}), a member without a status message is not listed
+   * until {@link #UNREACHABLE_GRACE_PERIOD} after startup, because sessions still replicate in the
+   * older format.
    *
    * <p>Services such as file sets report their own version mismatches, so their formats are not
    * checked here.

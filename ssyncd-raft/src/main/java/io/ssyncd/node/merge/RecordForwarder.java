@@ -56,8 +56,8 @@ final class RecordForwarder {
    * Creates a forwarder that sends the records in {@code queue} to the leader.
    *
    * @param requestSender sends a request to the named member, which may be this member
-   * @param aheadMs how many milliseconds the clock of the replicated timestamps is ahead of this
-   *     host's clock
+   * @param aheadMs how many milliseconds to add to this host's timestamps to convert them to those
+   *     of the replicated state
    * @param wake schedules a call of {@link #sendNextBatchToLeader}
    */
   RecordForwarder(

@@ -23,7 +23,8 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>{@code collected} holds new records until they may be sent. A kernel record may be sent
- *       immediately. A Pound session must wait until this host is known to have held the VIP.
+ *       immediately. A Pound session may be sent only if it was used while this host held the VIP,
+ *       which excludes the sessions that health checks create on a standby.
  *   <li>{@code pending} then holds each record until a leader acknowledges it.
  * </ul>
  */
@@ -93,10 +94,10 @@ final class RecordForwardingQueue implements LocalChangeForwardingSwitch.Forward
   }
 
   /**
-   * Decides which locally observed records are forwarded to the leader, and moves them to the send
-   * queue. A record qualifies if a client used it while this host held the VIP. A record is
-   * discarded if it is no newer than the replicated version, or has not qualified within {@link
-   * #VIP_DETECTION_TIMEOUT}.
+   * Moves the collected records that may be forwarded to the queue for the leader. A kernel record
+   * may always be forwarded, and a Pound session only if it was used while this host held the VIP.
+   * A record is discarded if it is no newer than the replicated version, or still may not be
+   * forwarded after {@link #VIP_DETECTION_TIMEOUT}.
    *
    * @param timeSinceVipLeft the time since this host last held the VIP; zero while this host holds
    *     the VIP or the VIP's location is unknown
@@ -130,7 +131,10 @@ final class RecordForwardingQueue implements LocalChangeForwardingSwitch.Forward
     return collected.size() > 0;
   }
 
-  /** Returns the current time in the clock that timestamps this queue's records. */
+  /**
+   * Returns the current time, comparable with the timestamps of this queue's records. Pound
+   * sessions use the cluster time, and kernel records use this host's clock.
+   */
   private long nowMs() {
     HostClock clock = HostClock.system();
     return local.feed().kind().isProxy() ? clock.clusterTimeMillis() : clock.millis();

@@ -44,8 +44,8 @@ public final class SessionMerge implements StatusPart, TableListener {
   private static final Duration VIP_POLL_PAUSE = Duration.ofMillis(100);
 
   /**
-   * The retry interval for records that cannot be forwarded yet, because this host has not detected
-   * the VIP's arrival or no leader has been elected.
+   * How often forwarding is attempted again while records have to wait. Records wait until this
+   * host has detected the VIP's arrival and a leader has been elected.
    */
   private static final Duration RECHECK = Duration.ofMillis(20);
 
@@ -83,8 +83,8 @@ public final class SessionMerge implements StatusPart, TableListener {
    * Creates the component that forwards this host's records to the leader. On the leader, the
    * component also merges forwarded records into the replicated state.
    *
-   * @param aheadMs how many milliseconds the clock of the replicated timestamps is ahead of this
-   *     host's clock
+   * @param aheadMs how many milliseconds to add to this host's timestamps to convert them to those
+   *     of the replicated state
    * @param readsLabels whether all members support stable Pound service IDs in session keys
    * @param leading supplies the leader's access to Pound and the kernel, or null on a follower. It
    *     is called on the node thread.
@@ -191,9 +191,9 @@ public final class SessionMerge implements StatusPart, TableListener {
    * Removes a record from the forwarding queues if a committed batch already contains the same or a
    * newer version.
    *
-   * <p>A leader that steps down queues its uncommitted changes for forwarding to the new leader.
-   * Its last batch may still commit afterwards. Forwarding those records as well could bring back a
-   * record that was deleted in the meantime.
+   * <p>A leader that steps down queues its uncommitted records for forwarding to the new leader.
+   * Its last batch may still commit afterwards, so a record can be both replicated and queued. If
+   * that record is then deleted, forwarding the queued copy would bring it back.
    */
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {

@@ -1,7 +1,9 @@
 /**
- * Forwards the sessions that a member collects while it is not ingesting to the leader, which
- * merges them into the replicated state. See docs/internals/design/leadership.md. Internal API.
- * Start with {@link SessionMerge}.
+ * Forwards a member's local sessions to the leader while the member cannot replicate them itself.
+ * The leader merges them into the replicated state. See docs/internals/design/leadership.md.
+ * Internal API. Start with {@link SessionMerge}.
+ *
+ * <h2>Which records are forwarded</h2>
  *
  * <p>A follower collects the records to forward in three steps:
  *
@@ -15,12 +17,14 @@
  *       map.
  * </ul>
  *
- * <p>A leader that runs ssyncd 1.0.0 rejects forwarded records, which then stay in the follower's
- * queue.
- *
  * <p>A follower forwards kernel records even if it no longer holds the VIP, because NAT rules keep
  * serving clients that have a stale ARP entry. With {@code http.adopt = never}, a follower forwards
  * no Pound sessions.
+ *
+ * <p>A leader that runs ssyncd 1.0.0 rejects forwarded records, which then stay in the follower's
+ * queue.
+ *
+ * <h2>Deleted records</h2>
  *
  * <p>Forwarding must not bring back records that a {@code clear} or {@code purge} command deleted.
  * The leader therefore discards a forwarded record that is absent from the replicated state and has
@@ -28,6 +32,8 @@
  * a partition, this rule can also discard other clients' sessions that an isolated follower has
  * queued. A session that the leader's Pound expired or deleted without such a command is replicated
  * again if a client used it on another balancer.
+ *
+ * <h2>Conflicting backends</h2>
  *
  * <p>A client can reach a follower before the client's session has been written there. Suppose that
  * the unexpired replicated session names backend A, and the follower's Pound now picks backend B.

@@ -32,16 +32,14 @@ public final class HandoverPolicy {
    * The longest pause between two leadership handovers. The pause doubles after each handover, up
    * to this value.
    *
-   * <p>This duration has a second use. If a member has led for this long and no longer has a
-   * problem, being the leader evidently does not cause that problem. The member then removes the
-   * problem from {@link #futile}.
+   * <p>After leading for this long, a member also removes from {@link #futile} every problem that
+   * it no longer has, because being the leader evidently does not cause that problem.
    */
   static final Duration STABLE = Duration.ofMinutes(1);
 
   /**
-   * How long a follower keeps the entries of {@link #futile}. Those entries count how often a
-   * problem disappeared when this member stepped down, which suggests that being the leader causes
-   * the problem.
+   * How long a follower remembers the problems that being the leader seemed to cause; see {@link
+   * #futile}.
    */
   private static final Duration FUTILE_COUNT_EXPIRY = Duration.ofMinutes(10);
 
@@ -53,9 +51,9 @@ public final class HandoverPolicy {
   private final Map<String, ReadinessProblem> problems = new HashMap<>();
 
   /**
-   * The problems that being the leader seems to cause, because they became less severe when this
-   * member stepped down. The key is the affected resource, such as a farm. The value counts the
-   * consecutive handovers after which that happened.
+   * The problems that being the leader seems to cause, keyed by the affected resource, such as a
+   * farm. A problem is listed if it became less severe when this member stepped down. Each value
+   * counts the consecutive handovers after which the problem became less severe.
    */
   private final Map<String, SuspectedLeadershipSideEffect> futile = new HashMap<>();
 
@@ -66,8 +64,9 @@ public final class HandoverPolicy {
   private final Map<String, ReadinessProblem> atHandover = new HashMap<>();
 
   /**
-   * This member's readiness, without the problems that have repeatedly appeared only while it was
-   * the leader.
+   * This member's readiness, as it is compared with a possible successor's. It omits the problems
+   * that have repeatedly appeared only while this member was the leader, because a successor would
+   * probably get them too.
    */
   private MemberReadiness own = MemberReadiness.of(Map.of());
 
@@ -93,10 +92,10 @@ public final class HandoverPolicy {
   /**
    * Creates a policy that starts with no recorded problems.
    *
-   * @param holdDown how long a problem must last before a handover. The delay gives the other
-   *     members time to report the same problem, and a proxy's worker time to restart.
+   * @param holdDown how long a problem must last before a handover. During this delay, the other
+   *     members can report the same problem, and a proxy's worker process can restart.
    * @param firstPause the minimum time between the first handover and the second. The pause doubles
-   *     after each handover, up to {@link #STABLE}.
+   *     after each handover, up to one minute ({@link #STABLE}).
    * @param vipFollowsLeader whether the VIP follows the leader. If false, a handover does not move
    *     clients to another host, so the leader hands over only if its proxy sends no session
    *     events.
@@ -205,10 +204,10 @@ public final class HandoverPolicy {
    * Returns whether the candidate is better prepared than this member overall, and would improve at
    * least one problem that justifies a handover.
    *
-   * <p>A limitation counts against the candidate even if an operator configured it on purpose. For
-   * example, a standby may be configured to write sessions to Pound only after it becomes leader.
-   * That standby would still have to write its sessions, so it is no better than a leader that is
-   * writing them now.
+   * <p>A readiness problem counts against the candidate even if an operator configured it on
+   * purpose. For example, a standby may be configured to write sessions to Pound only after it
+   * becomes leader. That standby would still have to write its sessions, so it is no better than a
+   * leader that is writing them now.
    *
    * @param problemFilter selects the resources, such as farms, whose problems are considered
    */
@@ -228,8 +227,8 @@ public final class HandoverPolicy {
     if (!vipFollowsLeader) {
       return its.impact() == Impact.NOT_REPLICATED;
     }
-    // Do not hand over because of a backlog that can be written to Pound or the kernel within a
-    // second, because the handover would take longer.
+    // Do not hand over if this member only needs up to a second to write its remaining records to
+    // Pound or the kernel, because a handover would take longer.
     return its.impact() != Impact.DELAY || its.estimate().compareTo(Readiness.MAX_DELAY) > 0;
   }
 

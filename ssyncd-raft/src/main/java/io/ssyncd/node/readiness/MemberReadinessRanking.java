@@ -42,9 +42,9 @@ public final class MemberReadinessRanking {
           .thenComparingInt(member -> resourcesWithSeverityAtLeast(member, OUTAGE).size())
           .thenComparingInt(member -> resourcesWithSeverityAtLeast(member, LOSS).size())
           .thenComparingInt(member -> resourcesWithSeverityAtLeast(member, DELAY).size())
-          // Two faults have the same severity: a Pound that sends no session events, and a Pound
-          // that rejects restored sessions. In a tie, rank the first fault lower, because it
-          // prevents new sessions from being replicated and the second does not.
+          // Break a tie between two faults of equal severity. A Pound that sends no session events
+          // is worse than a Pound that rejects restored sessions, because only the former prevents
+          // new sessions from being replicated.
           .thenComparingInt(
               member ->
                   resourcesWhoseReadinessPassesFilter(
@@ -122,9 +122,11 @@ public final class MemberReadinessRanking {
   }
 
   /**
-   * Returns how severely a failover to a member would affect clients; higher is worse. Losing
-   * existing sessions and not replicating new sessions rank equally. Otherwise a leader could hand
-   * over just to trade one fault for the other, and lose the sessions that it is serving.
+   * Returns how severely a failover to a member would affect clients; higher is worse.
+   *
+   * <p>Losing existing sessions and not replicating new sessions rank equally. Otherwise a leader
+   * that cannot replicate new sessions could hand over to a member that would lose the existing
+   * ones.
    */
   static int severity(Readiness readiness) {
     return switch (readiness.impact()) {

@@ -16,7 +16,8 @@ public final class ReadinessChangeLogger {
 
   /** Logs the changes in the members' readiness since the previous call. Not thread-safe. */
   public void logChanges(Map<String, MemberReadiness> members) {
-    // Log lost contact at info level, because the loss of the leader already has its own warning.
+    // A member that is missing from the map is unreachable. Log that at info level only, because
+    // the loss of the leader already has its own warning.
     logged.keySet().stream()
         .filter(member -> !members.containsKey(member))
         .forEach(member -> log.info("This member has lost contact with {}.", member));

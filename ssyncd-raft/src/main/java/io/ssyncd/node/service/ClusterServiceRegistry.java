@@ -152,9 +152,10 @@ public final class ClusterServiceRegistry {
   }
 
   /**
-   * Tells one service that this member has become the leader, and returns a future that completes
-   * when the service is ready. If the service fails, the future never completes, so the new leader
-   * waits until {@code promotion.deadline} has passed.
+   * Tells one service, such as file sets, that this member has become the leader. The returned
+   * future completes when the service has finished its part of the promotion. If the service fails,
+   * the future never completes, so the new leader waits until {@code promotion.deadline} has
+   * passed.
    */
   private static CompletableFuture<Void> notifyServiceOfPromotion(
       ClusterService service, LeaderTerm leaderTerm) {

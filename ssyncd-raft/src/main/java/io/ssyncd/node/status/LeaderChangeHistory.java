@@ -44,8 +44,9 @@ public final class LeaderChangeHistory {
   }
 
   /**
-   * Records a leader change, or how long the current leader took to restore the sessions and start
-   * replicating (its promotion).
+   * Updates the history from the current Raft status. Adds an entry if the leader or the term has
+   * changed. Also records how long the new leader took to restore the sessions and to start
+   * replicating.
    *
    * @param stateOfMember returns the {@link NodeState} that the named member last reported, or null
    *     if it is unknown
@@ -80,8 +81,8 @@ public final class LeaderChangeHistory {
     term = inTerm;
     atNanos = now;
     leaderlessNanos = null;
-    // If the first leader that this member sees has already restored its sessions, this member
-    // missed the election. It then cannot measure how long that restore took.
+    // If the first leader that this member sees is already serving, this member missed the
+    // election. It then cannot measure how long that leader's promotion took.
     timingPromotion = !(first && isServing(state));
     stateIsFromCurrentTerm = !isServing(state);
   }

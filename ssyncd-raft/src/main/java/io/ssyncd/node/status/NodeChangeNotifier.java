@@ -57,8 +57,8 @@ public final class NodeChangeNotifier {
   }
 
   /**
-   * Notifies the listeners if the quorum was lost or regained. Call periodically, at an interval
-   * much shorter than {@code quorumGracePeriod}.
+   * Notifies the listeners if the quorum was lost or regained. A loss is reported only after it has
+   * lasted for {@link #quorumGracePeriod}, so call this method at a much shorter interval.
    */
   public void tick(LogStatus status) {
     long now = System.nanoTime();

@@ -60,9 +60,10 @@ public final class NodeStatusAssembler {
 
   /**
    * @param vipStatus supplies the status of the VIP and the track file
-   * @param warningSources further sources of warnings
-   * @param statusParts supplies the additional status contributors; the daemon adds some after
-   *     startup
+   * @param warningSources suppliers that each return one warning, or null if there is nothing to
+   *     report
+   * @param statusParts supplies the components that add their own warnings and queues to the
+   *     status; the daemon registers some of them after startup
    */
   public NodeStatusAssembler(
       NodeConfig config,

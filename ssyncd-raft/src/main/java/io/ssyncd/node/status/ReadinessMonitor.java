@@ -211,12 +211,13 @@ public final class ReadinessMonitor {
   }
 
   /**
-   * Returns "catching up" while sessions that were created on a standby have not reached the
-   * leader's proxy or kernel.
+   * Returns the readiness "catching up" if sessions that a standby forwarded are overdue to reach
+   * the leader's proxy or kernel. Otherwise returns "ready".
    */
   private Readiness readinessOfSessionForwarding(long nowNanos) {
-    // A leader that runs ssyncd 1.0.0 never accepts sessions from standbys. With such a leader,
-    // sessions that wait to be forwarded do not count as a readiness problem.
+    // A leader that runs ssyncd 1.0.0 rejects all forwarded sessions, and is recognised by not
+    // reporting its readiness. With such a leader, pending forwarded sessions do not count as a
+    // readiness problem.
     boolean leaderMerges =
         inputs
             .members()

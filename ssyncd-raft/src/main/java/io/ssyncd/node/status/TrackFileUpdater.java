@@ -278,8 +278,9 @@ public final class TrackFileUpdater {
 
   /**
    * Returns whether this host may still hold the VIP and has a VRRP priority that is high enough to
-   * keep it (a track file value of at least {@link TrackFile#DEGRADED}). Unlike {@link
-   * #isKeepingVipUntilNextLeaderIsReady}, this can also be true during an election.
+   * keep it (a track file value of at least {@link TrackFile#DEGRADED}). This can be true during an
+   * election, whereas {@link #isKeepingVipUntilNextLeaderIsReady} applies only to a former leader
+   * that waits for its successor.
    */
   public boolean mayHoldVipWithEnoughPriorityToKeepIt() {
     return currentValue.value() >= TrackFile.DEGRADED && vipMonitor.vipWatch().mayHoldVip();
@@ -315,8 +316,9 @@ public final class TrackFileUpdater {
   }
 
   /**
-   * Explains why another member may be serving clients whose sessions have never been replicated.
-   * Returns null in any of these cases:
+   * Returns the reason to suspect that another member is serving clients while the replicated state
+   * is still empty. Those clients' sessions would exist only on that member. Returns null in any of
+   * these cases:
    *
    * <ul>
    *   <li>The replicated state already has records.

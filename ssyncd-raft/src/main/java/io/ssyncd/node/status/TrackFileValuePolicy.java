@@ -124,8 +124,9 @@ public final class TrackFileValuePolicy {
    * problems. A leader with problems normally gets {@link TrackFile#DEGRADED}. That value is still
    * above every follower's, so the leader gets the VIP even if no member is ready.
    *
-   * @param aboutToHandOver whether this leader lacks the VIP and will soon transfer leadership.
-   *     Such a leader does not take the VIP until {@code promotion.deadline} has passed.
+   * @param aboutToHandOver whether this leader lacks the VIP and will soon transfer leadership. To
+   *     avoid moving the VIP twice, such a leader does not take it until {@code promotion.deadline}
+   *     has passed.
    */
   TrackFileValue adjustForReadiness(
       TrackFileValue baseValue,

@@ -75,10 +75,12 @@ final class KeepalivedHealthProbe {
   }
 
   /**
-   * Detects a hung keepalived. A healthy keepalived reads VRRP packets immediately, even in FAULT,
-   * so a growing receive queue means that it hangs. A short queue of constant size is harmless. It
-   * occurs when a packet reaches keepalived's sending socket before the socket's filter is
-   * attached, and is then never read.
+   * Detects a hung keepalived from the number of unread bytes in its VRRP sockets. A healthy
+   * keepalived reads VRRP packets immediately, even in FAULT, so a growing number means that it
+   * hangs.
+   *
+   * <p>A small, constant number is harmless. A packet can reach keepalived's sending socket before
+   * the socket's filter is attached, and keepalived never reads that packet.
    */
   private void detectHangFromVrrpReceiveQueue(long unreadBytes) {
     boolean grew = lastUnreadBytes > 0 && unreadBytes > lastUnreadBytes;

@@ -123,7 +123,8 @@ final class NotifyFifo implements AutoCloseable {
 
   private FileChannel open() throws IOException {
     // Read the FIFO's device and inode before opening it. If keepalived replaces the FIFO between
-    // these two steps, closeIfReplaced then sees a different inode and has the FIFO reopened.
+    // these two steps, closeIfFifoWasRemovedOrReplaced sees a different inode and has the FIFO
+    // reopened.
     Object key = readDeviceAndInode();
     if (key == null) {
       throw new NoSuchFileException(file.toString());

@@ -29,15 +29,13 @@ public final class TrackFile {
   /** The track value of a leader that has a quorum and has restored all records. */
   public static final int READY = 100;
 
-  /**
-   * The VRRP priority bonus of a member that can serve clients, but may lack some sticky sessions.
-   */
+  /** The track value of a member that can serve clients, but may lack some sticky sessions. */
   public static final int DEGRADED = 50;
 
   /**
-   * The VRRP priority bonus of a newly elected leader while it waits to hand leadership to the VIP
-   * holder. The bonus is high enough to take a VIP that no host holds, but too low to preempt a
-   * member that is serving clients.
+   * The track value of a newly elected leader while it waits to hand leadership to the VIP holder.
+   * The value is high enough to take a VIP that no host holds, but too low to preempt a member that
+   * is serving clients.
    */
   public static final int STANDING_BY = 25;
 
@@ -45,14 +43,14 @@ public final class TrackFile {
   public static final int NOT_READY = 0;
 
   /**
-   * The VRRP priority adjustment of a member that could serve clients, but is a worse failover
-   * target than another member. The other member would lose fewer sessions or take over sooner.
+   * The track value of a member that could serve clients, but is a worse failover target than
+   * another member. The other member would lose fewer sessions or take over sooner.
    */
   public static final int BEHIND = -25;
 
   /**
-   * The track value of a member that cannot serve some clients, which ranks it below all ordinary
-   * followers.
+   * The track value of a member that would leave at least some clients unserved. The value ranks
+   * the member below all ordinary followers.
    */
   public static final int CANNOT_SERVE_ALL = -50;
 
@@ -126,8 +124,8 @@ public final class TrackFile {
   }
 
   /**
-   * Writes the track file one last time, with the VRRP priority adjustment that should apply once
-   * ssyncd has exited. Later writes are ignored.
+   * Writes the track file one last time, with the value that {@link #valueAfterExit} supplies.
+   * keepalived uses that value once ssyncd has exited. Later writes are ignored.
    */
   public synchronized void close() {
     writeValueOrWarn(valueAfterExit.getAsInt());

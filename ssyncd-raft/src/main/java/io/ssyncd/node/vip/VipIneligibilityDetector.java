@@ -35,9 +35,9 @@ final class VipIneligibilityDetector {
    * How long this host counts as unable to take the VIP after a failed keepalived check has lowered
    * its VRRP priority to 1, the minimum.
    *
-   * <p>ssyncd cannot simply wait for the priority to rise again. It reacts to the failure by
-   * subtracting 50 through the track file. If the configured priority is 51 or less, that
-   * subtraction alone keeps the priority at 1, even after the check has recovered.
+   * <p>A timeout is needed, because the priority may never rise on its own. ssyncd reacts to the
+   * failed check by subtracting 50 through the track file. If the configured priority is 51 or
+   * less, that subtraction alone keeps the priority at 1, even after the check has recovered.
    */
   static final Duration LOW_PRIORITY_RETENTION = Duration.ofMinutes(1);
 
@@ -94,9 +94,8 @@ final class VipIneligibilityDetector {
 
   /**
    * Returns whether keepalived is in the VRRP state FAULT for a reason other than ssyncd's track
-   * file. While this is true, ssyncd must not force FAULT through the track file. If it did,
-   * keepalived would stay in FAULT after the original fault had ended, and ssyncd would never
-   * notice the recovery.
+   * file. While this is true, ssyncd must not force FAULT through the track file. The forced FAULT
+   * would outlast the original fault, so ssyncd would never notice the recovery.
    */
   boolean isKeepalivedInFaultNotCausedBySsyncd() {
     return faulted;

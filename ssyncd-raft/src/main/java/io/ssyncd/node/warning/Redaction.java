@@ -15,8 +15,9 @@ public final class Redaction {
   private Redaction() {}
 
   /**
-   * Marks text that may identify a client, such as a record or a program's output. The result must
-   * be the last part of its message.
+   * Marks text that may identify a client, such as a record or a program's output, so that {@link
+   * #stripPrivateText} can remove it. The result must be the last part of its message, because
+   * everything after the marker is removed.
    */
   public static String markAsPossiblyIdentifyingClient(String data) {
     return MARKER + data.replace('\n', ' ');

@@ -13,15 +13,16 @@ import java.util.Optional;
  * entry is its name in lower case with hyphens. Released codes are never renamed or removed.
  *
  * <p>To add a warning, add an entry and create its instances with {@link #createWarning}. If its
- * advice depends on a field, override {@link #advice}. Then regenerate docs/reference/warnings.md:
+ * advice depends on a field, override {@link #adviceForOperator}. Then regenerate
+ * docs/reference/warnings.md:
  *
  * <pre>
  * mvn -q compile -pl ssyncd-raft &amp;&amp; java -cp ssyncd-raft/target/classes \
  *     io.ssyncd.node.warning.WarningsPage docs/reference/warnings.md
  * </pre>
  *
- * <p>Plug-ins may use codes that are not listed here. Such a warning degrades the status, and its
- * text is private.
+ * <p>Plug-ins may use codes that are not listed here. Such a warning has the severity DEGRADED, and
+ * the status page does not show its text.
  */
 @SuppressWarnings(
     // Error Prone cannot tell that the enum's list of warning fields is immutable, so suppress its

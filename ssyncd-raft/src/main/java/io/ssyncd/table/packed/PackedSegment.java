@@ -169,9 +169,9 @@ final class PackedSegment {
   }
 
   /**
-   * Returns a segment with space for {@code newRecordCount} records that total {@code length}
-   * bytes. The given segment is reused unless it is too small or would be more than half empty. In
-   * those cases, a resized copy is returned.
+   * Returns a segment with space for {@code newRecordCount} records that total {@code
+   * totalRecordBytes} bytes. The result is a resized copy if the given segment is too small or
+   * would be more than half empty. Otherwise it is the given segment.
    */
   private static byte[] resizeToFit(byte[] segment, int newRecordCount, int totalRecordBytes) {
     int needed = SLOTS_AT + newRecordCount * SLOT_BYTES + totalRecordBytes;

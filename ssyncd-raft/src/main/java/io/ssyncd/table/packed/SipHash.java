@@ -6,8 +6,9 @@ import java.nio.ByteOrder;
 import java.security.SecureRandom;
 
 /**
- * SipHash-1-3 (Aumasson and Bernstein, 2012). Clients choose the hashed session keys, but cannot
- * find collisions without the secret hash key.
+ * The keyed hash function SipHash-1-3 (Aumasson and Bernstein, 2012). Clients choose their session
+ * keys, so they could try to cause hash collisions. They cannot find collisions without knowing
+ * this function's secret key.
  */
 final class SipHash implements PackedMap.KeyHasher {
   private static final VarHandle LONG =

@@ -16,8 +16,9 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * Checks the {@code nft} configuration section against this host before the daemon starts. Unlike
- * {@link NftReadiness}, it does not know the replicated records, and it lists every problem.
+ * Checks the {@code nft} configuration section against this host before the daemon starts, and
+ * lists every problem. Unlike {@link NftReadiness}, this check has no access to the replicated
+ * records.
  */
 record NftConfigPreflightCheck(
     NftConfig config, MapsOpener opener, IpForwardingSettings forwarding) {

@@ -68,8 +68,8 @@ final class NftElementLossDetectionSample {
   }
 
   /**
-   * Looks up the next {@code maxLookups} sampled elements in the kernel's map, and returns whether
-   * any of them is missing.
+   * Looks up at most {@code maxLookups} sampled elements in the kernel's map, and returns whether
+   * any of them is missing. Each call continues where the previous one stopped.
    */
   boolean isAnyOfNextElementsMissingFromKernel(NftMaps maps, MapShape map, int maxLookups)
       throws IOException {

@@ -49,8 +49,8 @@ final class NftElementWriter {
   private static final long SLOW_MS = 20;
 
   /**
-   * The write fails for the entire map after the kernel has rejected this many single elements in a
-   * row without a specific reason.
+   * The limit on consecutive single-element transactions that the kernel rejects for an unknown
+   * reason. At this limit, the write of the entire map fails.
    */
   private static final int MAX_REFUSED_IN_A_ROW = 8;
 
@@ -183,8 +183,8 @@ final class NftElementWriter {
    * kernel starts an element's timeout only when the write completes, so the expiry can be late by
    * up to the write's duration.
    *
-   * <p>If an expiry is late by more than that duration, a packet has refreshed the element, and the
-   * element is left unchanged.
+   * <p>A longer delay cannot come from the slow write. It means that a packet has refreshed the
+   * element, so that element is left unchanged.
    */
   private void rewriteElementsThatWouldExpireTooLate(List<Element> sent, long writeDurationMs)
       throws IOException, InterruptedException, FencedException {
@@ -326,8 +326,8 @@ final class NftElementWriter {
       return null;
     }
     if (why == Refusal.Why.FULL) {
-      // Remember that the map is full, because each remaining new element would otherwise cost a
-      // failed transaction.
+      // Remember that the map is full, so that the remaining new elements are not sent. The kernel
+      // would reject each of them in a separate transaction.
       isFull = true;
     } else if (why == Refusal.Why.OTHER && ++refusedInARow == MAX_REFUSED_IN_A_ROW) {
       throw new IOException("the kernel refuses to change map " + map.name() + ": " + why);

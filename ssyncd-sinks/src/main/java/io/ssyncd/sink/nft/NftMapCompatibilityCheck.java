@@ -22,8 +22,9 @@ final class NftMapCompatibilityCheck {
   private static final int TYPE_SAMPLE = 64;
 
   /**
-   * The record count may exceed the map's size by this percentage, because deletions from a full
-   * map take a moment to replicate.
+   * The percentage by which the replicated records may exceed the map's size before the map counts
+   * as too small. A small excess is normal, because deletions from the leader's full map take a
+   * moment to replicate.
    */
   private static final int TOLERANCE_PERCENT = 1;
 
@@ -87,8 +88,8 @@ final class NftMapCompatibilityCheck {
   }
 
   /**
-   * Checks that the unexpired records fit into the map. They can exceed its size only if the
-   * leader's map is larger.
+   * Checks that the unexpired replicated records fit into this host's map. The records come from
+   * the leader's map, so an excess means that the leader's map is larger.
    */
   private static Readiness checkMapIsLargeEnough(MapShape map, List<SessionRecord> records) {
     long limit = map.size() * (100L + TOLERANCE_PERCENT) / 100;

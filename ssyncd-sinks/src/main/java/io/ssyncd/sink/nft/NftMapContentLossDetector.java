@@ -60,10 +60,10 @@ final class NftMapContentLossDetector {
   private final Set<Scope> mapsWithLostElements = ConcurrentHashMap.newKeySet();
 
   /**
-   * Whether {@link #drainMapsNeedingRewrite} was called since the last {@link
-   * #markMapsWithLostElementsForRewrite}. Only followers call the first method, so the flag shows
-   * that this member is still a follower. The check for lost elements runs only if the flag is set,
-   * because it must not run on the leader.
+   * Whether this member is still a follower, and may therefore check for lost elements. That check
+   * must not run on the leader. {@link #drainMapsNeedingRewrite} sets the flag, because only
+   * followers call that method. {@link #markMapsWithLostElementsForRewrite} tests and clears the
+   * flag.
    */
   private final AtomicBoolean polledSinceVerify = new AtomicBoolean();
 
@@ -82,8 +82,9 @@ final class NftMapContentLossDetector {
   /**
    * Remembers the result of a write to an nftables map.
    *
-   * @param records the records that the nftables map now holds. Pass no records if its contents are
-   *     unknown, because some records were not written or packets may change the map.
+   * @param records the records that the nftables map now holds, or no records if its contents are
+   *     unknown. The contents are unknown if some records were not written, or if packets may
+   *     change the nftables map
    */
   void recordWrite(MapShape map, Map<SessionKey, SessionRecord> records) {
     known.put(map.name(), new WrittenMap(map.identity(), records));

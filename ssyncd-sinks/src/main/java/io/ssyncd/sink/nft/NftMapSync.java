@@ -52,9 +52,9 @@ final class NftMapSync {
   /**
    * Prepares the write of one nftables map.
    *
-   * @param seenByPoller tests whether this host is scanning the map for changes to replicate, and
-   *     found the given key in its last scan. If such a key is now missing from the map, the
-   *     element was deleted on this host.
+   * @param seenByPoller tests whether the poller, which scans the map for changes to replicate,
+   *     found a key in its last scan. It is false if this host is not polling the map. If the
+   *     poller found a key that is now missing, the element was deleted on this host
    */
   NftMapSync(
       NftMaps maps,
@@ -154,9 +154,9 @@ final class NftMapSync {
   /**
    * Reads the nftables map's current elements from the kernel.
    *
-   * <p>The kernel's listing can omit elements, so an element that the listing lacks may still
-   * exist. If such an element is replicated and the poller found it in its last scan, it is looked
-   * up by key before it counts as deleted.
+   * <p>The kernel's listing can omit existing elements. A replicated element that the poller found
+   * in its last scan, but that the listing lacks, would count as deleted on this host. This method
+   * therefore looks up each such element by key to confirm that it is gone.
    */
   private void loadExistingElements(NftElementWriter writer) throws IOException {
     Optional<Collection<Bytes>> keys = wanted.keysToLookUpInKernel();
@@ -195,9 +195,9 @@ final class NftMapSync {
         deletedLocally++;
       } else if (current == null && wanted.wasDeletedInClusterDuringWrite(each, now)) {
         // Do not restore an element that was deleted from the replicated state during this write.
-        // Keep this check after the seenByPoller check above. That check detects a deletion on this
-        // host only until the deletion commits, and this check only afterwards. In the opposite
-        // order, a deletion that commits between the two checks would be missed by both.
+        // The order of the checks matters. The seenByPoller check above detects a local deletion
+        // only until it commits, and wasDeletedInClusterDuringWrite only after it commits. In the
+        // opposite order, both would miss a deletion that commits between them.
         tally.unchanged(1);
       } else if (!isValidBackend.test(each.data())) {
         tally.refused(
@@ -245,8 +245,9 @@ final class NftMapSync {
    * Returns whether an element must be removed from the local nftables map because it was deleted
    * from the replicated state after its last use.
    *
-   * <p>An element is never removed if this host's poller found it in its last scan. This host is
-   * then replicating the map's changes to the cluster, so the local map takes precedence.
+   * <p>An element is never removed if this host's poller found it in its last scan. The poller runs
+   * only while this host replicates the map's changes, and the local map then takes precedence over
+   * the replicated state.
    */
   private boolean shouldRemoveBecauseDeletedInCluster(Element current) {
     return !seenByPoller.test(current.key())
@@ -280,8 +281,9 @@ final class NftMapSync {
       existing.clear();
       maps.list(map, each -> existing.put(each.key(), each));
     }
-    // Read an element again if it seems to differ from what was written. Its expiry time is
-    // computed from its remaining lifetime, so a slow lookup on a busy host can make it look wrong.
+    // Read an element again if it seems to differ from what was written. The kernel reports only
+    // the remaining lifetime, from which ssyncd computes the expiry time. A slow lookup on a busy
+    // host makes that time inaccurate.
     for (int rechecks = 0; rechecks < MAX_RECHECKS; rechecks++) {
       List<Bytes> off =
           written.stream().filter(each -> !isUpToDate(each)).map(Element::key).toList();

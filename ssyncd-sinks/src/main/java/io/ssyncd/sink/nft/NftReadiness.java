@@ -146,9 +146,9 @@ final class NftReadiness implements ReadinessPoller.Check {
       throws IOException {
     boolean hasRecords = mapsWithRecords.contains(map.name());
     if (map.objection().isPresent()) {
-      // This map or set cannot hold sessions. That is harmless if a glob in the {@code nft.maps}
-      // setting matched it by accident. Report a problem only if it has replicated records, or if
-      // the setting lists its exact name.
+      // This map or set cannot hold sessions. That is harmless if a glob in nft.maps matched it by
+      // accident. Report a problem only if the map has replicated records, or if nft.maps lists the
+      // map's exact name.
       return hasRecords
               || config
                   .maps()
@@ -184,9 +184,9 @@ final class NftReadiness implements ReadinessPoller.Check {
       throws IOException {
     String table = tableNameOfMap(map.name());
     if (!usesMap(activeRules, map.name())) {
-      // No rule uses this map. That is harmless if the map has no records, and a rule uses another
-      // map of the same table that nft.maps selects. For example, an IPv4-only site may keep an
-      // unused IPv6 map.
+      // No rule uses this map. An unused map can be harmless, such as the IPv6 map of an IPv4-only
+      // site. Accept it if it has no records and a rule uses another map instead. That other map
+      // must be in the same table and selected by nft.maps.
       boolean spare =
           !mapsWithRecords.contains(map.name())
               && selected.keySet().stream()
@@ -210,10 +210,10 @@ final class NftReadiness implements ReadinessPoller.Check {
     boolean ipv6 =
         key.contains(FieldType.IPV6_ADDR)
             || (!key.contains(FieldType.IPV4_ADDR) && !activeRules.hasIpv4DnatRule());
-    // Hosts often load IPv4 and IPv6 rules but serve only one IP version. Therefore require IP
-    // forwarding only if this map's IP version is in use, which is the case if the map has
-    // replicated records. If no map in the table has records yet, assume that the version is in
-    // use, except for IPv6 in a table that also has an IPv4 DNAT rule.
+    // Require IP forwarding only if this map's IP version is in use, because hosts often load IPv4
+    // and IPv6 rules but serve only one version. The version is in use if the map has replicated
+    // records. If no map in the table has records yet, assume that IPv4 is in use, and that IPv6 is
+    // in use unless the table has an IPv4 DNAT rule.
     boolean inUse =
         mapsWithRecords.contains(map.name())
             || (mapsWithRecords.stream().noneMatch(other -> tableNameOfMap(other).equals(table))
@@ -230,9 +230,10 @@ final class NftReadiness implements ReadinessPoller.Check {
   }
 
   /**
-   * Returns the nftables tables of the farms whose migration from iptables is unfinished on this
-   * host. Such a farm is listed in {@code nft.from-recent} and still has its iptables rules, as its
-   * existing xt_recent tables show.
+   * Returns the nftables tables of the farms that this host has not finished migrating from
+   * iptables. A farm's migration is unfinished if {@code nft.from-recent} lists the farm and its
+   * xt_recent tables still exist. The kernel keeps an xt_recent table only while an iptables rule
+   * uses it.
    */
   private Set<String> findNftTablesOfFarmsStillOnIptables() throws IOException {
     if (config.fromRecent().isEmpty()) {

@@ -16,15 +16,16 @@ import java.util.Optional;
  * changed since the last write.
  *
  * @param records the replicated records to process
- * @param deletedKeys the keys deleted since the last write; an empty Optional means that the entire
- *     map must be scanned
- * @param unchangedCount the number of other records, which are already in the map
+ * @param deletedKeys the keys deleted since the last write. If the Optional is empty, those keys
+ *     are unknown and the entire map must be listed
+ * @param unchangedCount the number of replicated records that need no processing, because they are
+ *     already in the map
  */
 record NftRecordsToWrite(
     Collection<SessionRecord> records, Optional<List<OpaqueKey>> deletedKeys, int unchangedCount) {
   /**
-   * If the changed records exceed {@code 1 / FULL_SCAN_RATIO} of all records, listing the entire
-   * nftables map is cheaper than looking up each changed key.
+   * The entire nftables map is listed if more than one in this many records has changed. Listing is
+   * then cheaper than looking up each changed key.
    */
   private static final int FULL_SCAN_RATIO = 2 * NftMapSync.LOOKUP_COST_RATIO;
 

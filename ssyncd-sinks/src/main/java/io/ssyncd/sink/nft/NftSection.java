@@ -32,8 +32,8 @@ public final class NftSection {
       Pattern.compile("(ip|ip6|inet|arp|bridge|netdev|\\w*[*?][\\w*?]*) " + NAME + " " + NAME);
 
   /**
-   * Matches an xt_recent table pattern that contains {@code 0x*}. The wildcard represents a
-   * backend's firewall mark in hexadecimal.
+   * Validates a glob of xt_recent table names. The glob must contain {@code 0x*} and no other
+   * wildcard. The {@code *} stands for a backend's firewall mark in hexadecimal.
    */
   private static final Pattern RECENT = Pattern.compile("[^*?]*0x\\*[^*?]*");
 

@@ -127,9 +127,8 @@ public final class NftSink implements SessionSink {
   }
 
   /**
-   * Writes only the given records into their nftables maps. To compare them with the kernel's
-   * elements, it looks up each record's key instead of listing the whole map, which can take
-   * seconds.
+   * Writes only the given records into their nftables maps. Each record's key is looked up in the
+   * kernel for comparison, because listing an entire map can take seconds.
    */
   @Override
   public void writeForwardedRecords(WriteOrder order, List<SessionRecord> records)
@@ -156,8 +155,8 @@ public final class NftSink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     MapShape map = kernelMaps.find(scope.name()).orElse(null);
     if (map == null || map.objection().isPresent()) {
-      // Skip a missing or unusable nftables map without a warning. The operator is already warned
-      // when the poller scans the maps, or when the whole map is written.
+      // Skip a missing or unusable nftables map without a warning. The poller's scans and the
+      // writes of the entire map already raise that warning.
       return 0;
     }
     ScopeReport.Tally tally = new ScopeReport.Tally(scope);
@@ -250,8 +249,9 @@ public final class NftSink implements SessionSink {
     Optional<RecentToNftConverter> recent = scopes.findXtRecentConverterForMap(mapName);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, mapName));
     // A follower's background write compares only the records that changed since the last write,
-    // because only ssyncd changes the map on a follower. All other writes compare every record. So
-    // does the follower's periodic full write, which is recognised by its empty order.scopes().
+    // because only ssyncd changes the map on a follower. The exception is the follower's periodic
+    // full write, for which order.scopes() is empty. That write and all other kinds of write
+    // compare every record.
     Map<SessionKey, SessionRecord> recordsByKey =
         order.routine() && recent.isEmpty() ? NftRecordsToWrite.byKey(records) : Map.of();
     NftRecordsToWrite changed =

@@ -29,18 +29,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Acts as the master for legacy backups (C++ ssyncd). The port is open only on the leader, because
- * a legacy backup discards all its sessions as soon as its connection is accepted.
+ * The server that replicates records to legacy backups (standbys that run the C++ ssyncd), in place
+ * of a legacy master. The port is open only on the leader, because a legacy backup discards all its
+ * sessions as soon as its connection is accepted.
  *
- * <p>All state belongs to one thread unless noted otherwise. Each connection has two further
- * threads.
+ * <p>All state is confined to one thread unless noted otherwise. Each connection has its own sender
+ * thread and receiver thread.
  */
 public final class BackupListener implements AutoCloseable {
   private static final long POLL_INTERVAL_MS = 500;
 
   /**
-   * Limits the data that the kernel buffers per backup. Further changes wait in ssyncd's queue,
-   * where they are counted.
+   * The size of the kernel's send buffer for each backup. Changes that do not fit wait in ssyncd's
+   * own queue, so the queue's length shows when a backup falls behind.
    */
   private static final int SEND_BUFFER_BYTES = 256 * 1024;
 
@@ -271,8 +272,8 @@ public final class BackupListener implements AutoCloseable {
             socket, table, stamps, localRecords, counters, config.maxWaiting());
     connections.add(connection);
     if (listeningSocket.isClosed()) {
-      // The server socket was closed concurrently. Close the new connection here, because the
-      // closing thread may have closed the other connections before this connection was registered.
+      // Another thread has just closed the server socket, and closes all registered connections.
+      // That thread may have missed this new connection, so close it here.
       connection.close();
       return;
     }

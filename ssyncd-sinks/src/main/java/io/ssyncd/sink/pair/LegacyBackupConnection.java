@@ -152,9 +152,9 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
         decoder.feed(ByteBuffer.wrap(bytes, 0, read), this::onFrame);
         if (!handshakeDone
             && decoder.offset()
-                // A positive offset means that the decoder has consumed a frame, which completes
-                // the handshake. That frame was the legacy backup's sync request, because any other
-                // first frame closes the connection.
+                // The handshake is complete once the decoder has consumed the first frame, which
+                // makes its offset positive. That frame must have been the backup's sync request,
+                // because any other first frame closes the connection.
                 > 0) {
           handshakeDone = true;
           socket.setSoTimeout(0);

@@ -137,8 +137,8 @@ final class LegacyBackupFrameWriter {
     HttpSession other = indexMapper.findSessionUnderAlternateServiceKey(replicatedKey);
     if (other != null) {
       // A session can be replicated under two keys: one with its service's stable ID, and one with
-      // the service's position in pound.cfg. Only one of the two was deleted, so send the remaining
-      // session instead of a deletion.
+      // the service's position in pound.cfg. The record under the other key still exists, so send
+      // that record instead of the deletion.
       sendPut(other);
     } else if (checkSendableAndCountIfNot(PairEncoder.refusal(key))) {
       PairEncoder.sessionGone(key, flushIfFullAndGetBuffer());

@@ -74,9 +74,9 @@ final class StableIdToPoundPositionMapper {
   }
 
   /**
-   * Returns whether a session that could not be translated to positions in this host's pound.cfg
-   * can be translated now, for example because this host's Pound has started. Checks at most once
-   * per second.
+   * Returns whether a session whose service or backend was missing from this host's Pound can now
+   * be translated. That happens, for example, when Pound starts. Checks at most once per second,
+   * and returns false in between.
    */
   boolean hasMissingServiceOrBackendAppeared() {
     long nanos = System.nanoTime();

@@ -10,8 +10,8 @@ import java.io.IOException;
 @FunctionalInterface
 public interface Stamps {
   /**
-   * Returns the entry's most recent timestamps in this host's jiffies, oldest first. The C++ ssyncd
-   * also sends its own host's jiffies.
+   * Returns the entry's most recent timestamps in this host's jiffies, oldest first. They are not
+   * converted to the backup's jiffies, because a legacy master does not convert them either.
    *
    * @throws IOException if this host's jiffies counter cannot be read
    */

@@ -34,9 +34,11 @@ final class DirtySessionKeys {
   }
 
   /**
-   * Marks the sessions that a log entry changed, so that the next write compares them with Pound's
-   * sessions. An empty list marks all sessions. Deletions are ignored, because a session stays in
-   * Pound until it expires.
+   * Marks the sessions that a log entry added or updated as dirty, so that the next write compares
+   * them with Pound's sessions. Deletions are ignored, because ssyncd cannot delete a session from
+   * Pound.
+   *
+   * @param mutations the entry's changes; an empty list marks all sessions as dirty
    */
   synchronized void onMutationsApplied(List<Mutation> mutations) {
     if (mutations.isEmpty()) {

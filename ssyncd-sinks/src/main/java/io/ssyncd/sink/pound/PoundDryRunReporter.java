@@ -81,10 +81,10 @@ record PoundDryRunReporter(
   }
 
   /**
-   * Adds a note to the report on the sessions that Pound would refuse after a restart with the
-   * edited pound.cfg.
+   * Counts the sessions that Pound would refuse if it were restarted with the edited pound.cfg, and
+   * notes the result in the report.
    *
-   * @param editedConfig the edited configuration; if null, nothing is reported
+   * @param editedConfig the configuration in the edited pound.cfg; if null, nothing is reported
    */
   static void reportSessionsLostOnPoundRestart(
       @Nullable PoundFarm editedConfig,

@@ -204,11 +204,9 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Called after an operator has cleared the farm's sessions from the replicated state. Pound keeps
-   * its sessions, because its session socket cannot delete them, so the result is empty.
-   *
-   * <p>This method refreshes ssyncd's list of the sessions in Pound. A client that returns is then
-   * noticed, and its session is replicated again.
+   * Handles an operator's {@code clear} command. Pound has no command to delete sessions, so this
+   * method deletes nothing and returns an empty map. It re-reads Pound's sessions, so that a
+   * cleared session is replicated again if its client returns.
    */
   @Override
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes) {
@@ -218,8 +216,8 @@ public final class PoundEndpoint implements Endpoint {
 
   /**
    * Handles an operator's {@code purge} command. Pound has no command to delete sessions, so this
-   * method deletes nothing and returns 0. If a key belongs to this farm, it re-reads Pound's
-   * sessions, so that a purged session is replicated again if its client returns.
+   * method deletes nothing and returns 0. If any of the keys belongs to this farm, the method
+   * re-reads Pound's sessions. A purged session is then replicated again if its client returns.
    */
   @Override
   public int forget(Collection<SessionKey> keys) {
@@ -233,10 +231,10 @@ public final class PoundEndpoint implements Endpoint {
    * Re-reads all of Pound's sessions after an operator has deleted sessions from the replicated
    * state.
    *
-   * <p>Pound still holds the deleted sessions, because it has no command to delete them. When a
-   * client of such a session returns, Pound therefore reports a timestamp update instead of a new
-   * session. Without the re-read, ssyncd would skip that update, because it throttles timestamp
-   * updates, and the session would not be replicated again.
+   * <p>Pound still holds those sessions, because it has no command to delete them. If a client
+   * returns, Pound therefore reports only a timestamp update and not a new session. ssyncd
+   * throttles timestamp updates, so without the re-read it would skip the update and not replicate
+   * the session again.
    */
   private void resyncFromPoundAfterOperatorDeletesSessions() {
     if (source.reporting()) {
@@ -346,11 +344,12 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Scans for replicated sessions that this host's Pound would refuse.
+   * Scans for replicated sessions that this host's Pound would refuse. Read the scan's result from
+   * {@link UnrestorablePoundSessionDetector#readiness}, because it depends on the current Raft
+   * role.
    *
-   * <p>Always returns READY, because the background poller that runs this method requires a return
-   * value. The real result depends on the current Raft role, and is available from {@link
-   * UnrestorablePoundSessionDetector#readiness}.
+   * @return always READY, only because the {@link ReadinessPoller} that runs this method requires a
+   *     value
    */
   private Readiness scanForSessionsPoundWouldRefuse(TableView replicatedState) {
     unmappableSessions.rescanIfPoundMayRefuseSessions(replicatedState);

@@ -14,9 +14,9 @@ import org.jspecify.annotations.Nullable;
 /** Queues the sessions that Pound has lost for the next write, and counts them. Thread-safe. */
 final class PoundSessionRewriteTracker {
   /**
-   * The number of replicated sessions that a standby's Pound may lose before ssyncd writes them
-   * back ahead of schedule. A larger backlog would have to be written during a failover, which
-   * should finish within one second.
+   * The number of replicated sessions that a standby's Pound may lose before ssyncd rewrites them
+   * without waiting for the next scheduled write. Sessions that are still missing at a failover
+   * must be written then. This limit lets the failover finish within one second.
    */
   private static final int FAILOVER_DELAY_THRESHOLD = 2_000;
 
@@ -25,9 +25,9 @@ final class PoundSessionRewriteTracker {
   private final AtomicInteger count = new AtomicInteger();
 
   /**
-   * The replicated state, or null unless the last write to Pound was a follower's background write.
-   * When Pound deletes a session, the follower looks the session up here. If it has also expired in
-   * the replicated state, it need not be written again.
+   * The replicated state, if the last write to Pound was a follower's background write; otherwise
+   * null. It is used to look up a session that Pound has deleted. A session that has also expired
+   * in the replicated state need not be written again.
    */
   private volatile @Nullable TableView standbyTable;
 
@@ -37,9 +37,8 @@ final class PoundSessionRewriteTracker {
   }
 
   /**
-   * Resets the count of sessions that Pound has lost, because the write that is starting will
-   * restore them. Call just before that write takes the queued sessions with {@link
-   * DirtySessionKeys#drain}.
+   * Resets the count of sessions that Pound has lost, because the upcoming write will restore them.
+   * Call this method just before the write calls {@link DirtySessionKeys#drain}.
    */
   void resetLostSessionCountBeforeWrite(WriteOrder order) {
     standbyTable = order.routine() ? order.table() : null;

@@ -17,9 +17,9 @@ import java.util.concurrent.TimeUnit;
 /**
  * Sends sessions to Pound in chunks of complete protocol frames.
  *
- * <p>Pound processes written sessions slowly: storing one costs about forty times as much as
- * listing it in a dump. A newly elected leader must wait until Pound has processed all chunks sent
- * earlier. A follower's background write therefore keeps at most one chunk in flight.
+ * <p>A follower's background write keeps at most one chunk in flight. If the follower is elected
+ * leader, it must wait until Pound has processed all chunks that it has already sent. Pound does
+ * that slowly: storing a session costs about forty times as much as listing it in a dump.
  *
  * <p>If Pound is serving clients, a background write also pauses after each chunk, for as long as
  * that chunk took.
@@ -102,8 +102,8 @@ final class PoundSessionSender {
     }
     buffer.clear();
     sent += chunk.size();
-    // Report at least one remaining session even after the last chunk was sent, because the write
-    // is not finished until Pound has processed that chunk.
+    // Keep the count at 1 or more even after the last chunk is sent. The write is not finished
+    // until Pound has processed that chunk.
     remaining = Math.max(1, totalSessionCount - sent);
     chunk.clear();
     if (order.routine() && sent < totalSessionCount) {

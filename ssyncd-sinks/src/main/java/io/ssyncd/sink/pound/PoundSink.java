@@ -178,9 +178,9 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * Writes the given sessions to Pound without comparing the farm's other sessions. A full
-   * comparison would restore sessions that Pound has just deleted, because their deletion takes a
-   * moment to reach the replicated state.
+   * Writes the given sessions to Pound without comparing the farm's other sessions. A session that
+   * Pound has just deleted stays in the replicated state for a moment, so a full comparison would
+   * write it back.
    */
   @Override
   public void writeForwardedRecords(WriteOrder order, List<SessionRecord> records)
@@ -241,9 +241,9 @@ public final class PoundSink implements SessionSink {
     if (order.dryRun()) {
       planWrite(order, null, farm, description, tally, before);
     } else {
-      // After a jump of the system clock, the sessions must be written to Pound again. Jumps are
-      // detected by comparing the clock offset with a baseline. Read the offset before writing,
-      // because it becomes the new baseline if the rewrite succeeds.
+      // The sessions must be written to Pound again after the system clock jumps. A jump shows as a
+      // difference between the current clock offset and a stored baseline. Read the offset before
+      // the write. If the rewrite succeeds, that offset becomes the new baseline.
       long clockErrorMs = link.timestampConverter().clockOffsetMs();
       boolean afterClockStep = link.timestampConverter().needsSessionRewriteAfterClockStep();
       boolean incremental = (order.routine() || order.promotion()) && !link.isUnwritten();
@@ -379,8 +379,8 @@ public final class PoundSink implements SessionSink {
   /**
    * Returns a dump (a full listing) of Pound's sessions, reusing the last dump if possible.
    *
-   * <p>ssyncd keeps the last dump current by applying Pound's session events to it. These writes
-   * can therefore reuse a dump of any age:
+   * <p>ssyncd keeps the last dump current by applying Pound's session events to it. The following
+   * kinds of write can therefore reuse a dump of any age:
    *
    * <ul>
    *   <li>a dry run
@@ -389,8 +389,8 @@ public final class PoundSink implements SessionSink {
    *   <li>a write while Pound serves clients
    * </ul>
    *
-   * <p>After an interrupted write, Pound sends no session events until the next dump. Without those
-   * events, a follower cannot tell whether Pound is serving clients. The follower therefore
+   * <p>After an interrupted write, Pound sends no session events until the next dump. A follower
+   * needs the events to tell whether Pound is serving clients. In that situation, a follower
    * requests a dump and skips the current write.
    */
   private Dump reuseOrRequestSessionDump(PoundConnection pound, WriteOrder order)

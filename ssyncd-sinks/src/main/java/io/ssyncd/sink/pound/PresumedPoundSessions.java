@@ -30,11 +30,10 @@ final class PresumedPoundSessions {
   }
 
   /**
-   * Replaces the cached list of Pound's sessions with the given session dump, and checks that the
-   * dump contains the sessions written since the previous dump. Does nothing unless the dump is
-   * newer than the previous one.
+   * Adopts a new dump as the list of Pound's sessions, and checks that it contains the sessions
+   * written since the previous dump. A dump that is not newer than the previous one is ignored.
    *
-   * @return the keys of the written sessions that are missing or outdated in the dump
+   * @return the keys of the written sessions that are missing or outdated in the new dump
    */
   synchronized List<HttpKey> applyDumpAndReturnUnconfirmedWrites(Dump latestDump) {
     Dump before = dump;

@@ -40,15 +40,16 @@ import org.jspecify.annotations.Nullable;
  */
 final class UnrestorablePoundSessionDetector {
   /**
-   * How long the leader is assumed to still have a backend after it last replicated a session for
-   * that backend.
+   * How long a backend counts as in use on the leader after the leader last replicated a session
+   * for it.
    */
   private static final Duration BACKEND_IN_USE_PERIOD = Duration.ofMinutes(1);
 
   /**
-   * The maximum number of backends that are tracked as missing on this host but in use on the
-   * leader ({@link #usedNanos}). The limit bounds memory use. Sessions of an untracked backend
-   * count as a readiness problem only if this host's pound.cfg differs from the leader's.
+   * The maximum size of {@link #usedNanos}, which tracks the backends that this host lacks but the
+   * leader uses. The limit bounds memory use. For a backend beyond the limit, ssyncd cannot see
+   * that the leader uses it. Its sessions then make this host not ready only if this host's
+   * pound.cfg differs from the leader's.
    */
   private static final int MAX_BACKENDS = 4096;
 
@@ -207,9 +208,9 @@ final class UnrestorablePoundSessionDetector {
         refused.merge(reason, 1L, Long::sum);
       }
     }
-    // Remember the backends that neither this host nor the leader has. An operator removed them on
-    // purpose, so their sessions are not a problem. Until the leader reports the digest of its
-    // pound.cfg, it is unknown whether the leader lacks them too, so remember none.
+    // Remember the backends that both this host and the leader lack. An operator removed them on
+    // purpose, so their sessions are not a problem. Remember none until the leader has reported the
+    // digest of its pound.cfg, because only that digest shows whether the leader lacks them too.
     removedEverywhere = leaderConfigDigest.isPresent() ? removed : Set.of();
     return refused;
   }

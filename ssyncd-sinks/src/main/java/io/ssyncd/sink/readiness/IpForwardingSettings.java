@@ -63,9 +63,9 @@ public final class IpForwardingSettings {
       }
       return false;
     } catch (NoSuchFileException e) {
-      // The sysctl directory for this IP version is missing. Normally that means that the IP
-      // version is disabled, so return false. If all of /proc/sys/net is missing, a sandbox hides
-      // it, so assume that forwarding is enabled.
+      // The sysctl directory for this IP version is missing. If /proc/sys/net exists, the IP
+      // version is disabled, so nothing is forwarded. If /proc/sys/net is missing too, a sandbox
+      // hides the settings, so assume that forwarding is enabled.
       return !Files.isDirectory(net);
     }
   }

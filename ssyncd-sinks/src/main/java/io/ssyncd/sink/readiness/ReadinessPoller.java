@@ -31,8 +31,8 @@ public final class ReadinessPoller implements AutoCloseable {
 
   /**
    * The longest normal gap between two calls of {@link #currentReadiness}. A longer gap means that
-   * the whole process was paused. The extra time does not count towards the {@link #TIMEOUT} of a
-   * running check, so that a pause does not make the member not ready.
+   * the entire process was paused. At most this much of each gap counts towards the {@link
+   * #TIMEOUT} of a running check, so that a pause cannot cause a timeout.
    */
   private static final long MAX_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
@@ -103,7 +103,10 @@ public final class ReadinessPoller implements AutoCloseable {
     this.check = check;
   }
 
-  /** Returns the latest result, or "catching up" before the first one. Never blocks. */
+  /**
+   * Returns the result of the latest check. Until the first check has finished, the member is
+   * reported as catching up. Never blocks.
+   */
   public synchronized Readiness currentReadiness(TableView replicatedState) {
     long now = System.nanoTime();
     if (table == null) {

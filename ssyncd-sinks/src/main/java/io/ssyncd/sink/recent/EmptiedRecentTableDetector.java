@@ -79,8 +79,8 @@ final class EmptiedRecentTableDetector {
     try {
       return table.knownRows() > 0 && tables.files().isEmpty(table.name());
     } catch (NoSuchFileException e) {
-      // Do not report a missing xt_recent table as emptied. A later poll reports it, once an
-      // iptables rule has re-created it without rows.
+      // A missing xt_recent table does not count as emptied. If an iptables rule re-creates the
+      // table, a later poll finds it empty and reports it then.
       return false;
     } catch (IOException e) {
       // Log only at debug level, because the next write to the table hits the same error and

@@ -10,10 +10,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks whether this host has IP forwarding and NAT rules, which a farm that uses xt_recent may
- * need. Their absence is not always a fault, because a farm that routes by firewall mark has no NAT
- * rules. Members therefore compare their results to find a host that lacks something. Not
- * thread-safe.
+ * Detects whether this host has IP forwarding and NAT rules, which a farm that uses xt_recent may
+ * need. One host alone cannot tell whether their absence is a fault. For example, a farm that
+ * routes by firewall mark needs no NAT rules. Members therefore compare their results, to find a
+ * host that lacks a feature that the others have. Not thread-safe.
  */
 final class IpForwardingAndNatCheck implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(IpForwardingAndNatCheck.class);
@@ -43,9 +43,9 @@ final class IpForwardingAndNatCheck implements AutoCloseable {
       parts.put("an active MASQUERADE or SNAT rule in iptables", rules.snat());
       unreadable = false;
     } catch (IOException e) {
-      // If the iptables rules cannot be read, log a warning but keep the member ready. A host that
-      // was set up for ssyncd 1.0.0 may lack access to the rules, because that release never read
-      // them.
+      // Unreadable iptables rules cause only a warning, and the member stays ready. ssyncd 1.0.0
+      // never read the rules, so a host that was set up for that release may not give ssyncd access
+      // to them.
       if (!unreadable) {
         log.warn(
             "The iptables rules cannot be read, so ssyncd cannot detect missing NAT rules: {}",

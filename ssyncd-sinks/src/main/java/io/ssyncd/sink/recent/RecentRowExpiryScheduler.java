@@ -29,20 +29,24 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Removes expired rows that ssyncd wrote to xt_recent tables, on kernels that cannot restore
- * timestamps. Such a kernel gives a row the time of the write, so the iptables rules would match
- * the row for too long.
+ * timestamps. Such a kernel stamps a row with the time of the write, so the iptables rules would
+ * match the row for too long. Thread-safe.
  *
- * <p>Rows are removed only if {@code recent.policies} sets a lifetime for the table. A row is
- * removed within half a second after its replicated entry expires, and never earlier. The delay is
- * longer if reading the tables would otherwise take more than 10% of the time. A row stays if a
- * packet has refreshed it or its replicated entry is newer. If a packet arrives just between the
- * check and the removal, the row is still removed.
+ * <ul>
+ *   <li>Rows are removed only if {@code recent.policies} sets a lifetime for the table.
+ *   <li>A periodic sweep removes a row within half a second after its replicated entry expires, and
+ *       never earlier. Sweeps run less often if they would otherwise take more than 10% of the
+ *       time.
+ *   <li>A row stays if a packet has refreshed it or its replicated entry is newer. However, a
+ *       packet that arrives between the check and the removal does not save the row.
+ * </ul>
  *
- * <p>This class keeps no queue. Each sweep finds the expired rows in the cache of rows that this
- * member wrote; see {@link KernelTable#stampedUntil}. Writing a row again therefore does not
- * postpone its removal, destroying a table cancels its removals, and a leader change has no effect.
- * Rows written before a daemon restart are tracked again once a write finds them, at the latest
- * when this member becomes leader. Thread-safe.
+ * <p>There is no queue of removals. Each sweep searches the cache of rows that this member wrote;
+ * see {@link KernelTable#stampedUntil}. Writing a row again therefore does not postpone its
+ * removal, destroying a table cancels its removals, and a leader change has no effect.
+ *
+ * <p>A daemon restart empties the cache. Rows written before the restart are tracked again once a
+ * write finds them, at the latest when this member becomes leader.
  */
 final class RecentRowExpiryScheduler implements AutoCloseable {
   /**
@@ -54,8 +58,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
   private static final long LONGEST_PAUSE_MS = 60_000;
 
   /**
-   * The pause after a sweep is this many times the sweep's duration, within the minimum and maximum
-   * pause.
+   * The ratio of the pause after a sweep to the sweep's duration. The pause is then limited to the
+   * range from {@link #PAUSE_MS} to {@link #LONGEST_PAUSE_MS}.
    */
   private static final int PAUSE_TO_WORK_RATIO = 10;
 
@@ -90,9 +94,9 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
   }
 
   /**
-   * Remembers a row that the kernel stored with the current time instead of the entry's original
-   * timestamps, so that the row can be removed when the entry expires. The caller must hold the
-   * table's lock.
+   * Tracks a written row, so that it can be removed when its replicated entry expires. Call this
+   * method if the kernel stamped the row with the current time instead of the entry's timestamps.
+   * The caller must hold the table's lock.
    */
   void trackWrittenRow(KernelTable table, RecentRow row, RecentEntry entry) {
     boolean limited = configuredEntryLifetime(table).isPresent();

@@ -207,14 +207,13 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   }
 
   /**
-   * Returns the names of the xt_recent tables to write.
+   * Returns the names of the xt_recent tables to write. These are the tables that {@code order}
+   * names. If it names none, they are all tables that exist on this host or have replicated
+   * entries.
    *
-   * <p>If the request names no tables, the result is every table that exists on this host or has
-   * replicated entries. Otherwise the result is the requested tables.
-   *
-   * <p>In a follower's background write, or while this host may be serving clients, the other
-   * tables of the same farms are added. They may hold an outdated row of a client that has changed
-   * its backend.
+   * <p>The other tables of the same farms are added in a follower's background write, and while
+   * this host may be serving clients. A client that has changed its backend may have an outdated
+   * row in one of those tables.
    */
   private SortedSet<String> tablesToWrite(WriteOrder order, SortedSet<String> existingTables) {
     SortedSet<String> names = new TreeSet<>();

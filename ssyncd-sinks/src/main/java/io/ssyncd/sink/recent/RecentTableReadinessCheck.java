@@ -46,12 +46,13 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
   private static final long MIN_EVICTION_LAG_MS = 1_500;
 
   /**
-   * A replicated entry that does not fit into this host's xt_recent table, and that is used to test
-   * whether the leader's table is larger. The readiness check gives the leader time to evict the
-   * entry, and then looks it up again. If the entry is still replicated, the leader's table is
-   * larger.
+   * A test of whether the leader's xt_recent table is larger than this host's. The readiness check
+   * picks a replicated entry that does not fit into this host's table, and waits. A leader whose
+   * table is no larger evicts the entry in that time. If the entry is still replicated afterwards,
+   * the leader's table is larger.
    *
-   * @param sinceNanos when the wait for the eviction began
+   * @param entry the replicated entry that does not fit
+   * @param sinceNanos when the wait began
    * @param fitsInLeaderTable whether the previous test found the leader's table to be larger; this
    *     result is reported during the wait
    */
@@ -74,8 +75,8 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
   }
 
   /**
-   * Forgets which xt_recent tables existed earlier. The readiness check would otherwise report
-   * tables as missing merely because they used to exist. Called from any thread after an operator
+   * Makes the readiness check forget which xt_recent tables it has seen, so that tables that were
+   * removed on purpose are no longer reported as missing. Called from any thread after an operator
    * has cleared the replicated entries.
    */
   void forgetRemovedTables() {
@@ -158,8 +159,8 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
    *
    * <p>The leader replicates a new entry before it notices which entry its kernel evicted. The
    * replicated entries can therefore briefly exceed the capacity, even if both hosts' tables have
-   * the same size. The table counts as too small only if they exceed it for 1 ms per row of
-   * capacity, and for at least 1.5 s.
+   * the same size. The table counts as too small only if the excess outlasts a grace period. That
+   * period is 1 ms for each row that the table can hold, but at least 1.5 s.
    */
   private boolean isTooSmall(String tableName, int capacity, TableView replicatedState) {
     Scope scope = Scope.table(tableName);

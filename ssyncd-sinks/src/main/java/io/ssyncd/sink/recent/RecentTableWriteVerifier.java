@@ -89,9 +89,9 @@ final class RecentTableWriteVerifier {
    * Returns whether a timestamp read back from the kernel, in jiffies, matches the wall-clock time
    * that ssyncd wrote.
    *
-   * <p>The kernel's jiffies counter can lag, so the written time may be ahead of that counter. The
-   * kernel stores no timestamp that is ahead of its counter, so a slightly earlier timestamp also
-   * matches in that case.
+   * <p>The kernel's jiffies counter can lag, so the written time may be ahead of the counter. The
+   * kernel then stores the counter's value instead. In that case, any timestamp between the
+   * observed counter and the written time matches.
    */
   private static boolean timestampMatches(
       long kernelJiffies, long wallMs, JiffiesMoment clockReference) {

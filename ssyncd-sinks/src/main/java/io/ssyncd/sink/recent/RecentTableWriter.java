@@ -225,11 +225,11 @@ final class RecentTableWriter {
 
     /**
      * Makes space in a full xt_recent table before the next batch is written. If the next entry
-     * needs a new row and none is free, removes the next row of {@link
+     * needs a new row and the table has no free space, this method evicts the next row in {@link
      * RecentWritePlan#rowsToEvict}.
      *
-     * @return the maximum size of the batch: 1 until all of those rows have been removed, and
-     *     unlimited afterwards
+     * @return the maximum number of entries in the next batch: 1 while evictions are in progress,
+     *     and unlimited afterwards
      */
     int evictRowIfNeededAndGetMaxBatchSize(List<RecentEntryToWrite> writes, int nextEntryIndex)
         throws IOException {

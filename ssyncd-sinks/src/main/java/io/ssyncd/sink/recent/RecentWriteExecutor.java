@@ -64,8 +64,9 @@ final class RecentWriteExecutor {
 
   /**
    * Returns the write report for an xt_recent table that does not exist on this host or is not
-   * listed in {@code recent.tables}. The report counts the table's replicated entries as refused,
-   * unless this host writes them to an nftables map instead.
+   * listed in {@code recent.tables}. The report normally counts the table's replicated entries as
+   * refused. If this host writes the entries to an nftables map instead, the report contains only a
+   * note.
    */
   ScopeReport reportMissingTable(String name) {
     Scope scope = Scope.table(name);
@@ -182,8 +183,8 @@ final class RecentWriteExecutor {
    * Returns whether rows that disappear from this xt_recent table must also be deleted from the
    * replicated state. That is true only on the leader.
    *
-   * <p>If the kernel has re-created the table, this method first discards the cached rows, because
-   * they describe the old table. A dry run keeps them.
+   * <p>If the kernel has re-created the table, this method first discards ssyncd's cache of the
+   * table's rows, because the cache describes the old table. A dry run leaves the cache unchanged.
    */
   private boolean revalidateCacheAndCheckIfDeletionsReplicate(KernelTable table)
       throws IOException {

@@ -19,9 +19,9 @@ import org.jspecify.annotations.Nullable;
  * The plan for writing one xt_recent table. It lists the replicated entries to write, oldest first,
  * and the kernel rows to remove.
  *
- * <p>A kernel row without a replicated entry normally stays. The row is removed if this member
- * wrote it and no packet has touched it since. The row is also removed if the table is full and the
- * row is among the oldest, as the kernel itself would do.
+ * <p>A kernel row without a replicated entry normally stays. It is removed if this member wrote it
+ * and no packet has refreshed it since. If the table is full, the oldest rows are also evicted, as
+ * the kernel itself would evict them.
  */
 final class RecentWritePlan {
   private final List<RecentEntryToWrite> writes = new ArrayList<>();
@@ -69,8 +69,8 @@ final class RecentWritePlan {
 
   /**
    * Returns the entries whose kernel rows are up to date, but were written before this daemon
-   * restarted. Those rows need no write, but are still missing from this process's cache of the
-   * rows that ssyncd wrote.
+   * restarted. Those rows need no write. They only have to be added to the cache of rows that
+   * ssyncd wrote, which the restart emptied.
    */
   List<RecentEntryToWrite> entriesWrittenBeforeDaemonRestart() {
     return adopted;
@@ -144,12 +144,14 @@ final class RecentWritePlan {
    * @param policy the table's settings from {@code recent.policies}
    * @param newerInOtherTable tests whether another table of the farm has a newer entry for the
    *     client
-   * @param own tests whether this daemon process wrote a row and the row has no later timestamp
-   * @param untouched like {@code own}, but also false if a packet hit the row in the same kernel
-   *     tick as its last timestamp
+   * @param own tests whether this daemon process wrote a row, and the row's last timestamp has not
+   *     advanced since
+   * @param untouched tests whether this daemon process wrote a row, and no packet has hit the row
+   *     since. This stricter test also detects a packet in the same kernel tick as the last
+   *     timestamp
    * @param known tests whether this daemon process has cached a row for an address
-   * @param authoritative true on the leader, where a cached row that is missing from the kernel
-   *     counts as deleted on purpose
+   * @param authoritative whether a cached row that is missing from the kernel counts as deleted on
+   *     purpose; true on the leader
    * @param droppedMs returns when an address was last deleted from the replicated state, in
    *     wall-clock milliseconds; empty if unknown
    * @param seenElsewhereMs returns when an address was last seen in another table of the farm
@@ -246,8 +248,8 @@ final class RecentWritePlan {
     MISSING,
     /**
      * The kernel row must be rewritten, because its timestamp differs from the replicated entry's.
-     * Either the row is older, or it is newer only because ssyncd converted the time to jiffies
-     * inaccurately in an earlier write.
+     * Usually the row is older than the entry. It can also be newer, if an earlier write converted
+     * the entry's time to jiffies inaccurately.
      */
     TIMESTAMP_DIFFERS,
     IN_PLACE,
@@ -349,8 +351,8 @@ final class RecentWritePlan {
   }
 
   /**
-   * Fits the replicated entries and existing kernel rows into the xt_recent table's capacity, by
-   * dropping the least recently seen ones. Then sorts the entries to write, oldest first.
+   * Drops the least recently seen replicated entries and kernel rows until the rest fit in the
+   * xt_recent table. Then sorts the entries to write, oldest first.
    */
   private void keepNewestEntriesThatFitInTable(
       List<EntryOrRowCompetingForSpace> candidates, PlanContext context) {

@@ -26,7 +26,7 @@ final class LegacyNatTable {
   private static final int IPT_SO_GET_INFO = 64;
   private static final int IPT_SO_GET_ENTRIES = 65;
 
-  // The size of struct ipt_getinfo in bytes, followed by the offset of its "size" field.
+  // INFO_BYTES is the size of struct ipt_getinfo, and INFO_SIZE is the offset of its "size" field.
   private static final int INFO_BYTES = 84;
   private static final int INFO_SIZE = 80;
 

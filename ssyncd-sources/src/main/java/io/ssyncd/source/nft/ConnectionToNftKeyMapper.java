@@ -10,13 +10,14 @@ final class ConnectionToNftKeyMapper {
   private ConnectionToNftKeyMapper() {}
 
   /**
-   * Returns the keys under which an nftables map may have stored the connection. The first address
-   * field of a key is taken to be the source address, and a second one the destination address. A
-   * port field may hold either the source or the destination port, so a key is returned for each.
+   * Returns the keys under which an nftables map may have stored the connection. A key's first
+   * address field is assumed to hold the source address, and its second the destination address. A
+   * port field may hold either the source or the destination port, so one key is returned for each
+   * case.
    *
    * @param keyType the map's key type
-   * @return an empty set if such a key cannot be built from a connection, or is for the other IP
-   *     version
+   * @return an empty set if no key of that type can be built from a connection, or if the type is
+   *     for the other IP version
    */
   static Set<Bytes> possibleMapKeysForConnection(FieldTypes keyType, Flow flow) {
     Set<Bytes> keys = new LinkedHashSet<>();

@@ -16,7 +16,8 @@ public record Element(Bytes key, Bytes data, long timeoutMs, long endMs) {
   /**
    * Returns the remaining lifetime to use when adding this element to the map.
    *
-   * @return 0 to use the map's default, or a negative value if the element has expired
+   * @return the lifetime in milliseconds. It is negative if the element has expired. It is 0 if the
+   *     element has no expiry time, so that the map's default applies.
    */
   long remainingLifetimeMs(MapShape map, long nowMs) {
     if (endMs == 0) {

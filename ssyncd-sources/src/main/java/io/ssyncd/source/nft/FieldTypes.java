@@ -147,8 +147,10 @@ public record FieldTypes(List<FieldType> fields) {
   }
 
   /**
-   * Encodes a key or value for a replicated record. {@code texts} holds one string in nft syntax
-   * for each field. Returns empty if a field is missing or invalid.
+   * Encodes an element's key or data for a replicated record. Returns empty if a field is missing
+   * or invalid.
+   *
+   * @param fieldTexts the value of each field, in nft syntax
    */
   Optional<Bytes> bytes(List<String> fieldTexts) {
     ByteBuffer all = ByteBuffer.allocate(bytes());

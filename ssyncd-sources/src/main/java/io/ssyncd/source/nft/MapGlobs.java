@@ -33,11 +33,11 @@ public final class MapGlobs {
   }
 
   /**
-   * Returns the configured name patterns that should be reported to the operator because they match
-   * no existing nftables map.
+   * Returns the patterns that match no existing nftables map and should be reported to the
+   * operator.
    *
-   * <p>An unmatched pattern with a wildcard is normally not returned, because it may be meant for a
-   * farm that is created later. It is returned only if none of the patterns matches any map.
+   * <p>A pattern with a wildcard may be meant for a farm that is created later. Such a pattern is
+   * therefore returned only if none of the configured patterns matches any map.
    *
    * @param existingMapNames the names of the existing maps
    */

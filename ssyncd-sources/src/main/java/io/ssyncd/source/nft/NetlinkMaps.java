@@ -221,8 +221,8 @@ final class NetlinkMaps implements NftMaps {
         last,
         response -> {
           if (response.sequence() == out.firstSequenceNumber()) {
-            // The first message opens the transaction. An error for that message means that the
-            // kernel rejected the whole transaction rather than one element.
+            // The request's first message opens the transaction. An error response to that message
+            // means that the kernel rejected the whole transaction rather than one element.
             throwOnError(map.name(), response.errno());
           } else if (response.errno() != 0) {
             refused.add(toRefusal(response));
@@ -286,9 +286,9 @@ final class NetlinkMaps implements NftMaps {
   }
 
   /**
-   * Sends the pending requests for individual objects.
+   * Sends the buffered netlink requests that each look up one object, such as a map or an element.
    *
-   * @param errorContext the subject to name in an error
+   * @param errorContext names what is being read, for error messages
    * @return whether all requested objects exist
    */
   private boolean sendGetRequestsAndCheckAllFound(

@@ -61,7 +61,10 @@ final class NetlinkRuleParser {
   private final String table;
   private final NftChainGraph graph = new NftChainGraph();
 
-  /** For each map that the rules depend on, the callbacks that process its elements. */
+  /**
+   * The callbacks that process a map's elements, by map name. Only maps whose elements are needed
+   * to interpret the rules are listed.
+   */
   private final Map<String, List<Consumer<NetlinkAttributes>>> elementReaders = new HashMap<>();
 
   /**
@@ -70,7 +73,10 @@ final class NetlinkRuleParser {
    */
   private final Map<Long, RegisterContent> registers = new HashMap<>();
 
-  /** The content of an nftables register: a constant, or the result of a lookup in {@code map}. */
+  /**
+   * The content of an nftables register: either a constant, or the result of a lookup in the map
+   * named {@code lookedUpMapName}.
+   */
   private record RegisterContent(Bytes constant, @Nullable String lookedUpMapName) {}
 
   NetlinkRuleParser(int tableFamily, String table) {
@@ -239,7 +245,10 @@ final class NetlinkRuleParser {
     return data.advanceTo(DATA_VALUE) ? data.readBytes() : Bytes.EMPTY;
   }
 
-  /** Returns the chain that a jump or goto names, or an empty string for any other data. */
+  /**
+   * Returns the name of the chain that a jump or goto verdict leads to. Returns an empty string if
+   * the attribute holds no such verdict.
+   */
   private static String readJumpTarget(NetlinkAttributes in, int dataAttribute) {
     if (!in.advanceTo(dataAttribute)) {
       return "";

@@ -190,7 +190,7 @@ final class NetlinkSocket implements Closeable {
    * Sends the requests in one datagram, and passes the responses to the handler until the last
    * expected response is complete.
    *
-   * @param errorContext the subject to name in a timeout error
+   * @param errorContext names what is being read or written, for the error message after a timeout
    * @param lastSequenceNumber the sequence number of the last request that gets a response
    */
   void sendAndReceive(
@@ -274,9 +274,9 @@ final class NetlinkSocket implements Closeable {
   }
 
   /**
-   * Returns when the kernel created the last received datagram, in milliseconds since 1970. That is
-   * earlier than the time of receipt. The kernel builds a datagram during the system call before
-   * the one that receives it.
+   * Returns when the kernel created the last received datagram, in milliseconds since 1970. The
+   * creation precedes the receipt, because the kernel builds each datagram during the previous
+   * system call on this socket.
    */
   long lastDatagramCreationTimeMs() {
     return datagramCreatedMs;

@@ -60,8 +60,8 @@ final class NftElementCache {
   }
 
   /**
-   * Adds an element with zero times and no flags, and returns its index. The key must not be
-   * present.
+   * Adds an element and returns its index. The element starts with no flags, and with both of its
+   * expiry times set to 0. The key must not be in the cache yet.
    */
   int add(Bytes key, Bytes data) {
     if (key.length() != keyBytes) {

@@ -25,8 +25,8 @@ final class NftExpirySweep {
   private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   /**
-   * The pause between sweeps is at least this multiple of a sweep's CPU time, which is about 20 ms
-   * per 100,000 records.
+   * The pause between sweeps is at least this factor times the CPU time of the last sweep. A sweep
+   * takes about 20 ms per 100,000 records.
    */
   private static final int PAUSE_TO_CPU_RATIO = 200;
 
@@ -60,8 +60,8 @@ final class NftExpirySweep {
   private void deleteExpiredRecordsOfMap(Scope scope, long nowMs) {
     NftMapTracker map = registry.get(scope.name());
     if (map != null && !map.hasCompletedScan()) {
-      // Do not delete this map's expired records before the map has been scanned once, because
-      // packets may have refreshed their elements in the kernel.
+      // Keep this map's expired records until its first scan is complete. Only a scan shows whether
+      // packets have refreshed their elements in the kernel.
       return;
     }
     for (SessionRecord record : reporter.table().records(scope)) {

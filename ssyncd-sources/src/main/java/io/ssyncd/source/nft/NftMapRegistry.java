@@ -52,6 +52,8 @@ final class NftMapRegistry {
   private boolean mapRecreated;
 
   /**
+   * Creates a registry that has not discovered any maps yet.
+   *
    * @param wasRecreated tests whether a map was re-created since ssyncd last wrote to it
    */
   NftMapRegistry(

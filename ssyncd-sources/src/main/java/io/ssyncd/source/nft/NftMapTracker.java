@@ -28,10 +28,10 @@ import java.util.concurrent.TimeUnit;
  */
 final class NftMapTracker {
   /**
-   * How many scans after a map's first scan still check whether a newly seen element is outdated.
-   * An element is outdated if the cluster has deleted its record or holds a newer one. The check is
-   * needed because the first scan can miss an old element, which then looks new in a later scan.
-   * After these scans, every newly seen element is assumed to be new.
+   * The number of scans, after a map's first scan, in which newly seen elements are checked for
+   * being outdated. An element is outdated if the cluster has deleted its record or holds a newer
+   * one. The first scan can miss such an element, which then looks new in a later scan. After this
+   * number of scans, every newly seen element is assumed to be new.
    */
   static final int STALE_CHECK_SCANS = 10;
 
@@ -179,10 +179,10 @@ final class NftMapTracker {
   }
 
   /**
-   * Processes an element that the kernel returned.
+   * Caches an element that the kernel returned, and submits it for replication if it has changed.
    *
    * @param clockSetbackMs the sum of all backward steps of this host's wall clock
-   * @return whether a change was reported to the cluster
+   * @return whether a change was submitted for replication
    */
   synchronized boolean recordElementAndReplicateIfChanged(Element element, long clockSetbackMs) {
     if (element.endMs() == 0) {
@@ -281,7 +281,7 @@ final class NftMapTracker {
    * outdated if both conditions hold:
    *
    * <ul>
-   *   <li>It already existed at the map's first scan.
+   *   <li>Its last use was before the end of the map's first scan.
    *   <li>The cluster had deleted its record, or holds a newer one.
    * </ul>
    *
@@ -294,9 +294,9 @@ final class NftMapTracker {
       return false;
     }
     OpaqueRecord record = local.toRecord();
-    // If the record was deleted only after the map's first scan, this element cannot be a leftover
-    // of an earlier deletion. It has been added to the kernel again, for example from a saved copy
-    // of the map, so treat it as new.
+    // Treat the element as new if its record was deleted after the map's first scan, or is being
+    // deleted now. The first scan then did not miss the element. It was added to the kernel again
+    // later, for example from a saved copy of the map.
     if (reporter.isDeleting(record.key())
         || reporter.table().droppedAtMs(record.key()).orElse(Long.MIN_VALUE) > firstScanEndMs) {
       return false;
@@ -371,10 +371,11 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns keys of cached elements that the kernel has not returned in the current scan or expiry
-   * check.
+   * Returns the keys of cached elements that the kernel has not returned in the current scan or
+   * expiry check.
    *
-   * @param expiringByMs only elements that are known to expire by this time are included
+   * @param limit the maximum number of keys to return
+   * @param expiringByMs elements whose cached expiry time is later than this are omitted
    */
   synchronized List<Bytes> keysNotSeenInThisScan(int limit, long expiringByMs) {
     List<Bytes> keys = new ArrayList<>();
@@ -420,10 +421,10 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns whether ssyncd has seen this element in the local kernel. If such an element is now
-   * missing, it was deleted on purpose and must not be restored.
+   * Returns whether ssyncd has seen this element in the local kernel. If a seen element is now
+   * missing from the kernel, it was deleted on purpose and must not be restored.
    *
-   * <p>An element counts as seen in two cases:
+   * <p>An element counts as seen in either of these cases:
    *
    * <ul>
    *   <li>The last scan or lookup found it in the kernel, and the cluster had no newer version.

@@ -36,11 +36,11 @@ public interface NftMaps extends Closeable {
    * Deletes and adds elements in one atomic transaction. Expired elements are not added, and no
    * element gets a lifetime above its timeout.
    *
-   * <p>To update an element, pass it in both collections. If an existing element is only added
-   * again, older kernels ignore its new expiry and reject different data.
+   * <p>To update an element, pass its key in {@code delete} and the element in {@code add}. Without
+   * the deletion, older kernels ignore the new expiry time and reject changed data.
    *
-   * @return the kernel's errors, or an empty list on success; the kernel reports at most one error
-   *     per few thousand elements
+   * @return the kernel's errors, or an empty list on success. The kernel reports at most one error
+   *     per few thousand elements.
    */
   List<Refusal> write(MapShape map, Collection<Bytes> delete, Collection<Element> add)
       throws IOException;

@@ -30,8 +30,9 @@ final class NftPoller implements Runnable {
 
   /**
    * The maximum fraction of one CPU that the scans of all maps may use together. A single map may
-   * use half of that amount, so a map of 100,000 elements is scanned every 10 s. Such a long
-   * interval does not delay the replication of new clients, because conntrack events report them.
+   * use half of that fraction, which allows one scan every 10 s for a map of 100,000 elements. Such
+   * a long interval does not delay the replication of new clients, because conntrack events report
+   * them.
    */
   private static final double MAX_CPU_SHARE = 0.04;
 

@@ -84,8 +84,8 @@ public final class NftSource implements SessionSource {
    * Creates a source that can distinguish the elements that ssyncd wrote from those that clients
    * created.
    *
-   * @param written returns the record that ssyncd last wrote to the kernel for a key, or null; must
-   *     be thread-safe
+   * @param written returns the record that ssyncd last wrote to the kernel for a key, or null if no
+   *     such record is known. The function must be thread-safe.
    */
   public NftSource(
       NftConfig config,
@@ -119,8 +119,8 @@ public final class NftSource implements SessionSource {
 
   /**
    * Starts polling the nftables maps on a standby, to detect elements that clients create there.
-   * The counters and warnings of this polling are kept out of this source's status, which describes
-   * only the polling done as leader.
+   * This polling does not affect the counters and warnings in this source's status, which describe
+   * only the polling as leader.
    */
   @Override
   public synchronized void startReportingLocalChangesAsFollower(

@@ -47,10 +47,10 @@ final class NftStandbyChangeFilter {
   }
 
   /**
-   * Chooses a client's backend when the element in the local kernel and the replicated record name
-   * different backends. The replicated record wins if it has not expired and the local element was
-   * created only recently. Otherwise the local element wins. See {@link
-   * io.ssyncd.node.SessionSource#resolveBackendConflict}.
+   * Resolves a conflict in which the local element and the replicated record name different
+   * backends for one client. The replicated record wins if it has not expired, and this host
+   * created the element only shortly before the element's last use. Otherwise the local element
+   * wins. See {@link io.ssyncd.node.SessionSource#resolveBackendConflict}.
    */
   SessionRecord resolveBackendConflict(SessionRecord local, SessionRecord replicated) {
     boolean live =
@@ -58,9 +58,9 @@ final class NftStandbyChangeFilter {
     if (!live || !created.wasCreatedShortlyBefore(local.key(), local.usedMs())) {
       return local;
     }
-    // The replicated backend wins. Advance the replicated record's time past the local element's
-    // time, so that the next write to the kernel replaces the local element. Advance it by more
-    // than EXPIRY_TOLERANCE_MS beyond that time, because closer times count as equal.
+    // The replicated backend wins. Make the replicated record newer than the local element, so that
+    // the next write to the kernel replaces the element. The difference must exceed
+    // EXPIRY_TOLERANCE_MS, because closer times count as equal.
     return replicated.later(
         local.usedMs() - replicated.usedMs() + NftMapTracker.EXPIRY_TOLERANCE_MS + 1);
   }

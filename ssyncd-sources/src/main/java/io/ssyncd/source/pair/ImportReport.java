@@ -43,16 +43,17 @@ public record ImportReport(
    * of the other counters.
    *
    * @param frames frames received
-   * @param added records that were new to this import
+   * @param added records that this import received for the first time
    * @param updated changes to records that were already imported
    * @param unchanged records that the cluster already had in the same state
-   * @param thinned last-access updates that were throttled ({@code http.thinning})
-   * @param older records for which the cluster has a newer version
-   * @param expired records that had expired on arrival
-   * @param removed deletions applied
-   * @param held deletions pending
-   * @param kept deletions discarded because the record reappeared, the cluster's record is newer,
-   *     the master disconnected, or a whole service or table was emptied
+   * @param thinned last-access updates that were skipped because of throttling ({@code
+   *     http.thinning})
+   * @param older records that were skipped because the cluster has a newer version
+   * @param expired records that had already expired when they arrived
+   * @param removed deletions that were applied to the cluster
+   * @param held deletions that are still being delayed
+   * @param kept deletions that were discarded because the record reappeared, the cluster's record
+   *     is newer, the master disconnected, or a whole service or table was emptied
    * @param refused invalid records, by reason
    */
   public record Counts(

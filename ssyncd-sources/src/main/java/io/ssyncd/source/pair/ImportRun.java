@@ -84,7 +84,7 @@ public final class ImportRun {
    * Specifies when an import ends.
    *
    * @param end the end condition
-   * @param time the duration, used only with {@code TIME}
+   * @param time how long the import runs if {@code end} is {@link End#TIME}; ignored otherwise
    */
   public record Until(End end, Duration time) {}
 
@@ -191,7 +191,10 @@ public final class ImportRun {
     }
   }
 
-  /** Waits until all imported records are committed. Pending deletions are discarded. */
+  /**
+   * Submits the xt_recent entries that were awaiting timestamp conversion, and discards the pending
+   * deletions. Then waits until all imported records are committed.
+   */
   private void submitRemainingEntriesAndAwaitCommit()
       throws ImportOverException, InterruptedException {
     importer.replicatePendingXtRecentEntries();

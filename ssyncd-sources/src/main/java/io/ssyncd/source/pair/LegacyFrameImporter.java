@@ -76,8 +76,8 @@ final class LegacyFrameImporter {
 
   /**
    * Called when the connection to the legacy master is lost. Discards the pending deletions,
-   * because they may be a symptom of the master's failure, and replicates the xt_recent entries
-   * that were awaiting timestamp conversion.
+   * because the master's failure may have caused them. Also replicates the xt_recent entries that
+   * were awaiting timestamp conversion.
    */
   void onDisconnected() throws ImportOverException {
     discardPendingDeletions();
@@ -179,8 +179,8 @@ final class LegacyFrameImporter {
   }
 
   /**
-   * Counts a record as imported although the legacy master's frame did not change it. Does nothing
-   * if the record was never imported and the cluster does not have it.
+   * Tracks a record as imported when the legacy master's frame caused no change in the cluster.
+   * Does nothing if the key is neither tracked already nor in the replicated state.
    */
   private void addUnchangedRecordToImportedKeys(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicatedRecord(key) != null) {
@@ -231,7 +231,8 @@ final class LegacyFrameImporter {
   }
 
   private static long earliestPossibleLastUseMs(SessionRecord record) {
-    // Imported xt_recent times are accurate only to a second, so subtract that tolerance.
+    // An imported xt_recent timestamp is accurate only to a second, so subtract a second to get the
+    // earliest possible time.
     return record instanceof HttpSession session
         ? session.lastAccessMs()
         : ((RecentEntry) record).lastSeenMs() - RecentEntryImporter.TOLERANCE_MS;

@@ -31,8 +31,8 @@ final class LegacyJiffiesConverter {
   static final long MIN_MEASUREMENT_MS = 30_000;
 
   /**
-   * The approximate value of a 64-bit kernel's jiffies counter at boot. The counter does not start
-   * at zero, but five minutes below this value.
+   * The approximate value of a 64-bit kernel's jiffies counter at boot. The kernel starts the
+   * counter five minutes' worth of ticks below this value, instead of at zero.
    */
   private static final long INITIAL_JIFFIES = 1L << 32;
 
@@ -79,8 +79,8 @@ final class LegacyJiffiesConverter {
 
   /**
    * Estimates the wall-clock time at which the legacy master's jiffies counter was zero. Each
-   * received timestamp gives an upper bound for that time. {@code zeroMs} is the lowest of these
-   * bounds, and {@code newest} is the highest jiffies value received.
+   * received timestamp gives an upper bound for that time, and {@link #zeroMs} holds the lowest
+   * bound. {@link #newest} holds the highest jiffies value received.
    */
   private static final class JiffiesOriginEstimate {
     long zeroMs = Long.MAX_VALUE;

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * master identifies a service by its position in pound.cfg, whereas the cluster uses stable IDs
  * (labels). The conversion uses this host's pound.cfg.
  *
- * <p>A key is left unconverted if that file has no matching service, or if the session was stored
- * before all members supported stable IDs.
+ * <p>A key keeps its positions if that file has no matching service. It also keeps them if the
+ * cluster stored the session before all members supported stable IDs.
  */
 final class LegacyKeyToStableIdMapper {
   private final Intake intake;

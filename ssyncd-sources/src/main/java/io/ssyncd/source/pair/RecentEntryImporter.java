@@ -24,7 +24,10 @@ final class RecentEntryImporter {
    */
   static final int MAX_RAW_ENTRIES = 1 << 17;
 
-  /** A correction of an entry's estimated time is replicated only if it exceeds this value. */
+  /**
+   * When an entry's estimated wall-clock time is corrected by more than this amount, the entry is
+   * replicated again. Smaller corrections are ignored.
+   */
   static final long TOLERANCE_MS = 1_000;
 
   private final TableView table;
@@ -35,9 +38,9 @@ final class RecentEntryImporter {
   private int connection;
 
   /**
-   * The sequence number of the first connection to the legacy master since it last rebooted. A
-   * reboot resets the master's jiffies counter. Jiffies timestamps from earlier connections can
-   * therefore no longer be converted to wall-clock time.
+   * The sequence number of the first connection to the legacy master since the master last
+   * rebooted. Timestamps from earlier connections can no longer be converted to wall-clock time,
+   * because the reboot reset the master's jiffies counter.
    */
   private int firstConnectionSinceReboot;
 
@@ -112,8 +115,9 @@ final class RecentEntryImporter {
   }
 
   /**
-   * Returns the entry to replicate, or null if the frame is unchanged or outdated. Skipped frames
-   * are counted.
+   * Returns the frame's xt_recent entry with wall-clock timestamps, ready for replication. Returns
+   * null if the entry is unchanged or older than the replicated entry, and counts the frame as
+   * skipped.
    */
   @Nullable RecentEntry entryToReplicateOrNull(PairFrame.Entry frame, boolean isLiveUpdate) {
     EntryWithJiffiesTimestamps row = cacheEntryAndSampleJiffies(frame, isLiveUpdate);

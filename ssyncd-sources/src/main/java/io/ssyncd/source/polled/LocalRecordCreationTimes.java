@@ -14,24 +14,25 @@ import java.util.Objects;
  * then decides which backend wins:
  *
  * <ul>
- *   <li>At first, the replicated backend wins, because this host chose without knowing it.
+ *   <li>At first, the replicated backend wins, because this host made its assignment without
+ *       knowing the replicated one.
  *   <li>Once the client has used the local backend for {@link #SETTLE_TIME}, the local backend
  *       wins.
- *   <li>If the time is no longer remembered, the newer of the two records wins.
+ *   <li>If the time of the assignment is no longer remembered, the newer of the two records wins.
  * </ul>
  */
 public final class LocalRecordCreationTimes {
   /**
-   * How long a client must use a backend that this host assigned before that backend replaces the
-   * replicated one. During a failover, a balancer may hold the VIP for only a moment. Without this
-   * delay, the backends that it assigns in that moment would replace the replicated ones.
+   * How long a client must use a locally assigned backend before it replaces the client's
+   * replicated backend. During a failover, a balancer may hold the VIP for only a moment. Without
+   * this delay, its assignments in that moment would overwrite the replicated ones.
    */
   static final Duration SETTLE_TIME = Duration.ofSeconds(10);
 
   /**
-   * How long this class remembers a record after this host last created or deleted it. A record
-   * that is created again within this time keeps its remembered creation time. After this time, it
-   * counts as a new session.
+   * How long a record's creation time is remembered after this host last created or deleted the
+   * record. A record that is created again within this period keeps the remembered time. A record
+   * that is created again later counts as a new session.
    */
   static final Duration EXPIRY = Duration.ofMinutes(10);
 
@@ -72,8 +73,8 @@ public final class LocalRecordCreationTimes {
   }
 
   /**
-   * Returns whether this host created the record less than {@link #SETTLE_TIME} before {@code
-   * usedMs}.
+   * Returns whether this host created the record less than {@link #SETTLE_TIME} before its use at
+   * {@code usedMs}. Returns false if the creation time is not remembered.
    */
   public synchronized boolean wasCreatedShortlyBefore(SessionKey key, long usedMs) {
     CreatedRecord entry = entries.get(key);

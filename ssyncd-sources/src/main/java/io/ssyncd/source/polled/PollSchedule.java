@@ -6,10 +6,12 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Schedules the scans of kernel tables and maps. A table is scanned at the configured interval,
- * four times as often while it changes, and less often if scans are expensive. The share of time
- * spent scanning is limited, because a scan repeatedly takes a kernel lock that covers all tables.
- * The caller supplies all times. Not thread-safe.
+ * Schedules the scans of kernel tables and maps. A table is normally scanned at the configured
+ * interval. It is scanned four times as often while it changes, and less often if scans are
+ * expensive. The share of time spent scanning is limited, because a scan repeatedly takes a kernel
+ * lock that covers all tables.
+ *
+ * <p>This class reads no clock; the caller passes the current time. Not thread-safe.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
@@ -28,8 +30,8 @@ public final class PollSchedule {
 
   /**
    * A table counts as cheap if one scan takes at most this much CPU time, which corresponds to
-   * about 10,000 entries on current kernels. Cheap tables are scanned early when an event suggests
-   * a change, and do not wait for expensive tables.
+   * about 10,000 entries on current kernels. Only cheap tables are scanned early when an event
+   * suggests a change. Their scans do not wait for the scans of expensive tables.
    */
   static final long CHEAP_NANOS = 5_000_000;
 
@@ -40,9 +42,9 @@ public final class PollSchedule {
   public static final int LOOKS_WEIGHED = 4;
 
   /**
-   * The longest interval between a table's first few scans, which measure the CPU cost of a scan. A
-   * longer interval is allowed if scanning this often would use more than {@link #WARM_UP_SHARE} of
-   * one CPU.
+   * The maximum scan interval during a table's first few scans, which measure its scan cost. This
+   * maximum is raised for a table whose scans would otherwise use more than {@link #WARM_UP_SHARE}
+   * of one CPU.
    */
   static final long WARM_UP_NANOS = 1_000_000_000;
 
@@ -148,7 +150,7 @@ public final class PollSchedule {
   }
 
   /**
-   * Schedules a retry within 50 ms for a table that is currently being written.
+   * Schedules another scan attempt within 50 ms, because the table is currently being written.
    *
    * @param now the current time, in nanoseconds of the caller's clock
    */
@@ -158,10 +160,10 @@ public final class PollSchedule {
   }
 
   /**
-   * Requests early scans of the tables, because an event suggests that one of them has changed.
-   * Each table that is cheap to scan ({@link #isCheap}) becomes due immediately, but no sooner than
-   * 10 ms after its last scan. Early scans have their own CPU budget, so the first request after an
-   * idle period always takes effect.
+   * Requests early scans, because an event suggests that some table has changed. Each table that is
+   * cheap to scan ({@link #isCheap}) becomes due as soon as 10 ms have passed since its last scan.
+   * Early scans have a CPU budget that is separate from that of scheduled scans. That budget can
+   * delay repeated requests, but never the first request after an idle period.
    *
    * @param now the current time, in nanoseconds of the caller's clock
    */

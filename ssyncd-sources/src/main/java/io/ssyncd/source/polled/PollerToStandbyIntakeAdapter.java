@@ -18,11 +18,12 @@ public final class PollerToStandbyIntakeAdapter implements Intake {
   private final Predicate<SessionRecord> fromClient;
 
   /**
-   * Creates an adapter that forwards the records that clients have used since {@code sinceMs} to
-   * {@code target}.
+   * Creates an adapter for a standby's ingest queue.
    *
-   * @param fromClient returns false for a record that ssyncd itself may have written to this
-   *     standby's kernel
+   * @param target the queue that receives the forwarded records
+   * @param sinceMs records that were last used before this time are not forwarded
+   * @param fromClient tests whether a record results from a client's packet. It returns false if
+   *     ssyncd itself may have written the record to this standby's kernel.
    */
   public PollerToStandbyIntakeAdapter(
       StandbyIntake target, long sinceMs, Predicate<SessionRecord> fromClient) {

@@ -58,11 +58,7 @@ public final class SourceHealth {
     return scans.get();
   }
 
-  /**
-   * Records whether the kernel tables are readable.
-   *
-   * @param now true if the tables are currently readable
-   */
+  /** Records whether the kernel tables are currently readable. */
   public void connected(boolean now) {
     connected = now;
   }

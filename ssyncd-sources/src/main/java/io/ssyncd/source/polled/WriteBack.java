@@ -19,8 +19,8 @@ public final class WriteBack {
   private long lastNanos;
 
   /**
-   * Returns whether the replicated records may be written back to the kernel now. Returns true at
-   * most once per {@link #PAUSE}.
+   * Returns whether the replicated records may be written back to the kernel now. After a call that
+   * returns true, all calls return false for the duration of {@link #PAUSE}.
    *
    * @param now the current time in nanoseconds
    */

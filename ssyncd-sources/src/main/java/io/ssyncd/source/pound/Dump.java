@@ -36,16 +36,16 @@ public record Dump(long generation, End end, Liveness liveness, long atNanos) {
      */
     UNPROVEN,
     /**
-     * Pound did not report the dummy session that was written before the dump. Pound reads requests
-     * but sends no events.
+     * Pound reads requests but sends no session events. It did not report the dummy session that
+     * ssyncd wrote before the dump.
      */
     DEAF
   }
 
   /**
    * Returns whether a session's absence from this dump proves that Pound no longer has the session.
-   * That is the case only if Pound reported the dummy session that ssyncd wrote before the dump,
-   * which shows that Pound still sends session events.
+   * The proof requires that Pound still sends session events. To test that, ssyncd writes a dummy
+   * session before the dump and checks that Pound reports it.
    */
   public boolean proves() {
     return liveness == Liveness.LIVE;

@@ -69,9 +69,9 @@ final class DumpEndDetector {
   }
 
   /**
-   * How long ssyncd waits before it sends the end marker, once Pound has read the dump request. The
-   * marker is a frame that Pound ignores. Pound reads it only after sending the whole dump, so that
-   * read signals the end of the dump.
+   * The delay between Pound's reading of the dump request and ssyncd's sending of the end marker.
+   * The marker is a frame that Pound ignores. Pound reads the marker only after it has sent the
+   * whole dump, so the dump has ended once the marker is read.
    *
    * <p>Without the delay, Pound could read the request and the marker in one {@code recv} call, and
    * the dump would appear to be complete too early. The delay is about 10,000 times as long as
@@ -96,8 +96,8 @@ final class DumpEndDetector {
    * @param generation the dump's sequence number
    * @param canary the key of the dummy session that tests whether Pound sends events, or null if
    *     ssyncd writes no such session before this dump
-   * @param quietNanos the idle time that ends the dump if the kernel cannot tell whether Pound has
-   *     read the request
+   * @param quietNanos how long Pound must send nothing before the dump counts as ended. This
+   *     fallback applies only if the kernel cannot tell whether Pound has read the request.
    */
   DumpEndDetector(long generation, @Nullable HttpKey canary, long quietNanos, long nowNanos) {
     this.generation = generation;

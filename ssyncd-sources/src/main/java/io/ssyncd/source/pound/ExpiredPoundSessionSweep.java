@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
  * Finds expired sessions in the replicated state whose deletion no Pound will report. That happens
  * if their Pound died or its deletion event was lost.
  *
- * <p>A session counts as expired when it has been idle for the sum of three times: its TTL, the
- * throttling interval for last-access updates, and the grace period in {@link
+ * <p>A session counts as expired when its idle time exceeds its TTL plus two margins. The margins
+ * are the throttling interval for last-access updates, and the grace period in {@link
  * PoundLinkConfig.Expiry}.
  *
  * <p>Special cases:
@@ -67,9 +67,9 @@ final class ExpiredPoundSessionSweep {
   }
 
   /**
-   * Returns whether a session that has expired in the replicated state may be deleted. Returns
-   * false if the local Pound has reported a more recent use of the session, which may not be
-   * replicated yet.
+   * Returns whether the local Pound lacks the session, or its copy is known to have expired. Only
+   * then may a session that has expired in the replicated state be deleted, because Pound may have
+   * seen a more recent use that is not replicated yet.
    */
   boolean isExpiredOrAbsentInLocalPound(HttpKey key) {
     HttpKey localKey = toPoundKey(key);

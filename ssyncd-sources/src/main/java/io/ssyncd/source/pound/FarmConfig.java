@@ -14,24 +14,27 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The listeners, services and backends in a farm's pound.cfg. List positions are the IDs in the
- * frames of Pound 2.8a.15. HTTP and HTTPS listeners are numbered together, services within their
- * listener, and backends within their service. Redirects and disabled items have a position, but
- * {@code Emergency} backends do not. Immutable.
+ * The listeners, services and backends in a farm's pound.cfg. Immutable.
+ *
+ * <p>Pound 2.8a.15 identifies each of them in its frames by its position in the corresponding list.
+ * HTTP and HTTPS listeners are numbered together, services within their listener, and backends
+ * within their service. Redirects and disabled items have a position, but {@code Emergency}
+ * backends do not.
  *
  * @param file the file that was read
  * @param name the farm's name exactly as Pound uses it in its socket name, including blanks and
  *     quotes; empty if not set
  * @param user the user of Pound's worker process; empty if not set
  * @param listeners the listeners in file order
- * @param globalSessions whether services outside any listener have sticky sessions; their events
- *     arrive as listener 0, service 0, and they cannot be dumped or written
+ * @param globalSessions whether services outside any listener have sticky sessions. Pound reports
+ *     such sessions under listener 0 and service 0, and they cannot be dumped or written.
  * @param newestModification the latest mtime of the file, its included files and its IncludeDir
  *     directories
- * @param digest a hexadecimal SHA-256 that members compare; it covers listener ports, service names
- *     and request patterns, session type, ID and TTL, and the backends of services with sessions
- * @param unknownDirectives {@code file:line: directive} for the first {@link #MAX_UNKNOWN}
- *     directives that Pound 2.8a.15 does not know; they are ignored, because Pound versions differ
+ * @param digest a hexadecimal SHA-256 that members compare. It covers the listeners' ports, and
+ *     each service's name, request patterns and session settings (type, ID and TTL). It also covers
+ *     the backends of services with sticky sessions.
+ * @param unknownDirectives the first {@link #MAX_UNKNOWN} directives that Pound 2.8a.15 does not
+ *     know, each as {@code file:line: directive}. They are ignored, because Pound versions differ.
  */
 public record FarmConfig(
     Path file,

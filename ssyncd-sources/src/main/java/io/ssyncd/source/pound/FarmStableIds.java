@@ -23,9 +23,9 @@ import org.jspecify.annotations.Nullable;
  * backend is the first four bytes of the SHA-256 of a string that identifies it.
  *
  * <p>Each service has several identifying strings, such as its name and its request rules; see
- * {@link PoundServiceIdentity}. A string is unusable if two services on one port share it. The
- * first usable string determines the service's label. A lookup accepts the hash of any usable
- * string.
+ * {@link PoundServiceIdentity}. Only strings that no other service on the same port shares are
+ * used. The first such string determines the service's label, but a lookup finds the service by the
+ * hash of any of them.
  */
 final class FarmStableIds {
   private final Map<ServiceKey, ServiceWithStableIds> byPosition = new HashMap<>();
@@ -44,11 +44,10 @@ final class FarmStableIds {
   }
 
   /**
-   * One of the services that a stable ID may refer to. Several services can match the same stable
-   * ID.
+   * One of the services that match a stable ID. Several services can match the same ID.
    *
-   * @param lowPriority whether this service is considered only if all other matching services have
-   *     low priority too
+   * @param lowPriority whether this service is ignored when a service without low priority also
+   *     matches
    */
   private record ServiceMatchingStableId(ServiceWithStableIds service, boolean lowPriority) {}
 
@@ -184,8 +183,8 @@ final class FarmStableIds {
   }
 
   /**
-   * Returns whether any service on the given listener port has the given backend. The port and the
-   * backend are passed as labels, the stable IDs that replicated sessions use.
+   * Returns whether any service of the given listener has the given backend. Both arguments are
+   * labels (stable IDs), not positions in pound.cfg.
    */
   boolean hasBackend(long listenerStableId, long backendStableId) {
     return backendsByPort.getOrDefault(listenerStableId, Set.of()).contains(backendStableId);

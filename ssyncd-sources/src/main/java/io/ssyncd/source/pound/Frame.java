@@ -47,7 +47,7 @@ public sealed interface Frame {
   record Write(HttpSession session) implements Frame {}
 
   /**
-   * A frame with action code 0. Pound ignores such a frame when it receives one, and never sends
+   * A no-op frame, whose {@code action} is always 0. Pound ignores such a frame and never sends
    * one.
    */
   record Other(int action) implements Frame {}

@@ -25,14 +25,15 @@ import org.jspecify.annotations.Nullable;
  * writes 5 there. Buffers at most one incomplete frame of {@link FrameEncoder#MAX_FRAME} bytes. Not
  * thread-safe.
  *
- * <p>Data that Pound cannot have sent means that framing is lost, which is fatal. Besides a wrong
- * magic number, type, farm or action, that includes:
+ * <p>Data that Pound cannot have sent means that the frame boundaries are lost, and decoding cannot
+ * continue. Such data is:
  *
  * <ul>
+ *   <li>A wrong magic number, type, farm or action.
  *   <li>An empty key or address. Pound 2.8a.15 rejects empty keys, and would omit the length byte
  *       of an empty string.
- *   <li>A NUL in a key or address, which are C strings in Pound. In a WRITE frame, they end at the
- *       first NUL instead.
+ *   <li>A NUL in a key or address, because both are C strings in Pound. A WRITE frame is an
+ *       exception: its key and address each end at the first NUL.
  *   <li>A last access time that exceeds 32 bits.
  * </ul>
  *

@@ -40,7 +40,8 @@ public final class FrameEncoder {
   private FrameEncoder() {}
 
   /**
-   * Appends a SYNC_REQUEST, which asks Pound for a dump of all sessions followed by live events.
+   * Appends a SYNC_REQUEST frame. Pound responds with a dump of all its sessions, and then sends
+   * live session events.
    */
   public static int syncRequest(String farm, ByteBuffer to) {
     int from = writeHeader(PoundFrameFormat.ACTION_SYNC_REQUEST, farm, to);

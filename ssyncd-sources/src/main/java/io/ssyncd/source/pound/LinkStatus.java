@@ -7,14 +7,14 @@ import java.util.List;
  * A snapshot of the status of the connection to one Pound.
  *
  * @param connected whether Pound is connected
- * @param live whether Pound was shown to send session events on this connection
+ * @param live whether a check has confirmed that Pound sends session events on this connection
  * @param sessions the number of sessions that Pound is known to hold
  * @param bound the maximum number of tracked sessions
- * @param overflows how many sessions were ignored because of that limit
- * @param events frames received since this process started
- * @param malformed connections that ended with invalid data
- * @param late reported sessions that had already exceeded their TTL
- * @param unexpected frames of a type that Pound should never send
+ * @param overflows the number of sessions that were ignored because {@code bound} was reached
+ * @param events the number of frames received since the daemon started
+ * @param malformed the number of connections that ended because of invalid data
+ * @param late the number of sessions that had already exceeded their TTL when Pound reported them
+ * @param unexpected the number of frames of a type that Pound should never send
  * @param connections the number of connections so far
  * @param warnings the current warnings
  */

@@ -21,15 +21,16 @@ final class LoadedPoundConfigTracker {
   private static final int MAX_VERSIONS = 8;
 
   /**
-   * How long after Pound's measured start time pound.cfg may change and still count as the version
-   * that Pound loaded. This applies to a Pound without a monitor (parent) process. Such a process
-   * may have started as a script that wrote pound.cfg and then executed Pound.
+   * The tolerance for deciding which version of pound.cfg a Pound without a monitor (parent)
+   * process loaded. A version written up to this long after the process's measured start time still
+   * counts as loaded. The process may have started as a script that wrote pound.cfg and then
+   * executed Pound.
    */
   private static final long START_SLACK_MS = 100;
 
   /**
-   * How long after a forked Pound worker's measured start time pound.cfg may change and still count
-   * as the version that the worker uses.
+   * The tolerance for deciding which version of pound.cfg a forked Pound worker uses. A version
+   * written up to this long after the worker's measured start time still counts as loaded.
    *
    * <p>The value covers only the error in measuring the start time. That is enough, because Pound's
    * monitor (parent) process reads pound.cfg before it forks the worker.
@@ -80,9 +81,9 @@ final class LoadedPoundConfigTracker {
     if (versions.size() == MAX_VERSIONS) {
       versions.removeLast();
     }
-    // A version of pound.cfg normally takes effect at the file's change time. If a symlink was
-    // switched to an older file, that time is earlier than the switch. In that case, use the time
-    // at which the previous version was last seen on disk.
+    // A version of pound.cfg normally takes effect at the file's change time. But if a symlink was
+    // switched to an older file, the file's change time predates the switch. In that case, use the
+    // time at which the previous version was last seen on disk.
     boolean older =
         before != null && currentConfig.configFilesLastChangedAt().isBefore(before.lastSeen());
     versions.addFirst(
@@ -130,9 +131,9 @@ final class LoadedPoundConfigTracker {
   }
 
   /**
-   * Returns a version read from pound.cfg itself that is equivalent to the cached copy, or the
-   * cached copy if there is none. Messages then show the path of pound.cfg instead of the path of
-   * the cache file.
+   * Replaces the cached copy of the configuration with an equivalent version that was read from
+   * pound.cfg itself, so that messages show the path of pound.cfg instead of the cache file.
+   * Returns the cached copy if no such version exists.
    */
   private PoundFarm preferPoundCfgOverEquivalentCachedCopy(PoundFarm cachedConfig) {
     return versions.stream()

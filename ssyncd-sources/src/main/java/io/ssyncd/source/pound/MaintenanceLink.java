@@ -35,9 +35,9 @@ public final class MaintenanceLink {
   private volatile @Nullable AppliedEnableDisableOverrides applied;
 
   /**
-   * A Pound process, and the encoded list of services and backends that operators have disabled or
-   * enabled. The process is known to match the list, because ssyncd either applied the list to it
-   * or read the list from it.
+   * Records that a Pound process is known to have certain overrides, because ssyncd either applied
+   * them to the process or read them from it. The overrides are the encoded list of services and
+   * backends that operators have disabled or enabled.
    */
   private record AppliedEnableDisableOverrides(
       @Nullable PeerProcess process, Bytes encodedOverrides) {}
@@ -120,9 +120,9 @@ public final class MaintenanceLink {
     AppliedEnableDisableOverrides last = applied;
     if (known().isPresent()
         && (last == null || !Objects.equals(last.process(), link.lastConnectedPoundProcess()))) {
-      // This Pound process has not received the saved list of disabled and enabled services and
-      // backends yet. Apply the list first, because reading Pound's state now would overwrite the
-      // saved list.
+      // The saved list of disabled and enabled services and backends has not been applied to this
+      // Pound process yet. Apply it first. Otherwise the state that is read from Pound would
+      // replace the saved list.
       List<String> unused = bringAbout(farm);
       return;
     }
@@ -144,9 +144,9 @@ public final class MaintenanceLink {
   }
 
   /**
-   * Disables and enables the local Pound's services and backends to match the leader's Pound. Does
-   * nothing if the same list was already applied to this process, so later manual changes are
-   * preserved.
+   * Disables and enables the local Pound's services and backends to match the leader's Pound. The
+   * leader's state is applied only once to each Pound process, until that state changes. Later
+   * manual changes to the local Pound are therefore preserved.
    *
    * @return descriptions of the services and backends that were disabled or enabled
    */

@@ -70,8 +70,8 @@ public final class Mirror {
   }
 
   /**
-   * Returns the session with the given key if Pound reported it during or after the session dump
-   * {@code since}. Returns null otherwise.
+   * Returns the session with the given key, or null if Pound has not reported it since the given
+   * session dump was requested.
    */
   public @Nullable HttpSession get(HttpKey key, Dump since) {
     Mirrored found = find(key);
@@ -99,7 +99,7 @@ public final class Mirror {
 
   /**
    * Reads the dump sequence number from the last eight bytes of an encoded session. The number
-   * identifies the latest session dump that had been requested when Pound last reported the
+   * identifies the last session dump that ssyncd requested before Pound's latest report of the
    * session.
    */
   private static long readDumpSequenceNumber(PackedView.Cursor at) {
@@ -202,7 +202,7 @@ public final class Mirror {
    * nothing if the session no longer exists.
    *
    * <p>{@link Mirrored} uses this method to store which version of the session was last submitted
-   * for replication, and which version the leader skipped.
+   * for replication, and which version the leader chose not to replicate.
    */
   synchronized void updateStoredSessionIfPresent(HttpKey key, Consumer<Mirrored> change) {
     Mirrored now = find(key);

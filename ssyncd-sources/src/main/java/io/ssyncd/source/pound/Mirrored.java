@@ -8,9 +8,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One session in the local copy of Pound's sessions ({@link Mirror}), with its replication state.
- * That state consists of two optional versions of the session: {@link #reported}, the version that
- * was last replicated, and {@link #notAdopted}, the version that the leader chose not to replicate.
- * The lock of {@link PoundSource} guards both fields, and their setters also update the {@link
+ * That state consists of two optional versions of the session:
+ *
+ * <ul>
+ *   <li>The submitted version ({@link #reported}), which was last submitted for replication.
+ *   <li>The skipped version ({@link #notAdopted}), which the leader chose not to replicate.
+ * </ul>
+ *
+ * <p>The lock of {@link PoundSource} guards both fields, and their setters also update the {@link
  * Mirror}.
  *
  * <p>The binary encoding is:
@@ -18,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>The key: {@code listener u32 | service u32 | n u8, key[n]}.
  *   <li>The value: {@code backend u32 | n u8, address[n] | lastAccessMs i64}.
- *   <li>The replicated version, then the skipped version. Each is {@code 0 u8} if absent, {@code 1
+ *   <li>The submitted version, then the skipped version. Each is {@code 0 u8} if absent, {@code 1
  *       u8} if equal to the session, and otherwise {@code 2 u8 | value}.
  *   <li>The sequence number of the latest requested session dump, as {@code i64}.
  * </ul>
@@ -26,7 +31,9 @@ import org.jspecify.annotations.Nullable;
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class Mirrored {
-  /** The size of the listener and service IDs that precede the key's length byte. */
+  /**
+   * The number of bytes at the start of an encoded session that hold its listener and service IDs.
+   */
   static final int KEY_PREFIX_BYTES = 2 * Integer.BYTES;
 
   private static final int VALUE_BYTES =
@@ -82,7 +89,7 @@ public final class Mirrored {
   }
 
   /**
-   * Returns the sequence number of the latest session dump that had been requested when Pound
+   * Returns the sequence number of the last session dump that ssyncd requested before Pound
    * reported this session.
    */
   long dumpSequenceNumberWhenReported() {

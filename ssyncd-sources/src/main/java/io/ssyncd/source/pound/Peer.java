@@ -19,8 +19,9 @@ import jnr.unixsocket.Credentials;
  */
 public record Peer(PeerProcess process, int uid, long configuredAtMs) {
   /**
-   * Generates identities for Pound processes in another PID namespace. ssyncd cannot tell such
-   * processes apart, so each connection counts as a new process.
+   * A counter that supplies a unique identity for each connection to a Pound in another PID
+   * namespace. ssyncd cannot tell such Pound processes apart, so each connection counts as a new
+   * process.
    */
   private static final AtomicLong UNKNOWN_PROCESS_COUNTER = new AtomicLong();
 

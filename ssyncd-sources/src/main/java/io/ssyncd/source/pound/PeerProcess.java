@@ -25,8 +25,8 @@ public record PeerProcess(long pid, long startTicks) {
   private static final long TICKS_PER_SECOND = 100;
 
   /**
-   * The time within which Pound's monitor (parent) process is expected to start its first worker. A
-   * worker that starts later is assumed to be a replacement for an earlier worker.
+   * Pound's monitor (parent) process is expected to fork its first worker within this many clock
+   * ticks of its own start. A worker that starts later is assumed to replace an earlier one.
    */
   private static final long FIRST_WORKER_TICKS = 3 * TICKS_PER_SECOND;
 

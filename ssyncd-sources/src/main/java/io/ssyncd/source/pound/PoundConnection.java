@@ -115,8 +115,9 @@ public final class PoundConnection {
   }
 
   /**
-   * Returns whether a frame was only partly sent. Nothing may then be sent to this Pound until it
-   * has closed the connection.
+   * Returns whether a send timed out in the middle of a frame. Nothing may then be sent to this
+   * Pound until it has closed the connection, because Pound would read the data as the rest of that
+   * frame.
    */
   boolean didSendTimeOutMidFrame() {
     return sender.didSendTimeOutMidFrame();
@@ -126,9 +127,9 @@ public final class PoundConnection {
    * Declares that ssyncd missed no session events during its writes to Pound. Call this method only
    * if Pound has processed all writes and no client changed a session meanwhile.
    *
-   * <p>Pound sends no events while it processes a write. After a write, {@link #isTelling}
-   * therefore normally returns false until the next session dump. This method makes it return true
-   * without a dump.
+   * <p>Pound sends no events while it processes a write. After a write, ssyncd therefore normally
+   * assumes that it has missed events until the next session dump; see {@link #isTelling}. This
+   * method ends that assumption without a dump.
    */
   public void nothingMissed() {
     sendsBeforeLastDump = sends.get();
@@ -227,10 +228,10 @@ public final class PoundConnection {
   }
 
   /**
-   * Sends a frame that Pound ignores, unless a dump is running or data was sent within {@code
-   * idle}. May be called from any thread.
+   * Sends a ping, which is a frame that Pound ignores. Sends nothing if a session dump is running
+   * or data was sent within {@code minIdleTime}. May be called from any thread.
    *
-   * @return whether the frame was sent
+   * @return whether the ping was sent
    */
   boolean pingIfIdle(Duration minIdleTime) throws IOException {
     return dump == null && sender.sendPingIfIdle(minIdleTime);

@@ -5,9 +5,9 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks a Pound process that sends no session events, and schedules rechecks because the diagnosis
- * may be wrong. Rechecks back off, since each one leaves a dummy session in Pound until its next
- * expiry sweep. Thread-safe.
+ * Schedules repeated checks of a Pound process that appears to send no session events, because the
+ * result of one check may be wrong. The delay between checks grows, because each check leaves a
+ * dummy session in Pound until Pound next removes expired sessions. Thread-safe.
  */
 final class PoundEventRecheckScheduler {
   private final Backoff backoff;
@@ -37,8 +37,8 @@ final class PoundEventRecheckScheduler {
   }
 
   /**
-   * Records that Pound does send session events, so that earlier failed checks no longer delay the
-   * next check.
+   * Records that Pound does send session events. This resets the delay between checks, which grows
+   * with each check that finds no events.
    */
   synchronized void recordPoundSendsEvents() {
     process = null;

@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
  * pound.cfg, and the stable IDs (labels) that replicated sessions use. Immutable.
  *
  * <p>A cluster created by the first ssyncd release may still hold sessions that use positions. Such
- * a session is valid if the backend at its position has the address stored in the session.
+ * a session matches this farm only if the backend at its position has the address stored in the
+ * session.
  */
 public final class PoundFarm {
   private final FarmConfig config;
@@ -35,7 +36,7 @@ public final class PoundFarm {
   /**
    * Creates a farm from the results of parsing its pound.cfg.
    *
-   * @param names the identifying properties, such as name and port, of each service that belongs to
+   * @param names the identity (name, port and so on) of each service that pound.cfg declares inside
    *     a listener
    * @param globalBackends the backends of the sticky services that pound.cfg declares outside any
    *     listener
@@ -148,7 +149,8 @@ public final class PoundFarm {
   /**
    * Returns whether exactly one listener uses the given port.
    *
-   * @param portAsStableId the port, encoded as a listener's label (stable ID)
+   * @param portAsStableId a listener's stable ID, which is {@link HttpKey#FIRST_LABEL} plus the
+   *     port
    */
   boolean hasExactlyOneListenerOnPort(long portAsStableId) {
     return IntStream.range(0, config.listeners().size())
@@ -260,9 +262,9 @@ public final class PoundFarm {
 
   /**
    * Returns whether the deleted session may belong to a global service, which pound.cfg declares
-   * outside any listener. The answer is uncertain because Pound reports every global session as
-   * listener 0, service 0, backend 0. Those numbers also identify the first backend of the first
-   * ordinary service.
+   * outside any listener. Pound reports every session of such a service as listener 0, service 0,
+   * backend 0. The result is uncertain, because those numbers also identify the first backend of
+   * the first listener's first service.
    */
   boolean mayBelongToGlobalService(Frame.Delete deleted, @Nullable HttpSession known) {
     return !globalBackends.isEmpty()
@@ -319,8 +321,9 @@ public final class PoundFarm {
   /**
    * Returns why the session cannot be written to Pound, or null if it can.
    *
-   * <p>A session that matches no service or backend has no known TTL. If it has been idle for
-   * longer than the farm's longest TTL, the reason is {@code EXPIRED} instead of the missing match.
+   * <p>A session that matches no service or backend has no known TTL. Such a session is reported as
+   * {@code EXPIRED} if it has been idle for longer than the farm's longest TTL. Otherwise the
+   * result says why it does not match.
    */
   public @Nullable Reason refusal(HttpSession session, long nowMs) {
     Place place = place(session);
@@ -332,9 +335,9 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns false if a replicated session's key identifies its service in an outdated way: by a
-   * position in pound.cfg, or by a stable ID other than the service's current one. Returns true
-   * otherwise, including when the key's stable ID matches no service.
+   * Returns whether a replicated session's key can stay as it is. That is the case if the key has
+   * its service's current stable ID, or a stable ID that matches no service. Returns false if the
+   * key identifies its service by a position in pound.cfg, or by an outdated stable ID.
    */
   boolean hasCurrentOrUnknownStableServiceId(HttpKey key) {
     if (!key.isLabelled()) {

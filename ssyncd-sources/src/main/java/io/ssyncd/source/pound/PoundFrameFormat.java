@@ -30,7 +30,10 @@ final class PoundFrameFormat {
   /** The total size of a frame's listener, service and backend indexes, which take 4 bytes each. */
   static final int IDS_BYTES = 12;
 
-  /** Pound sends a 32-bit last access time, valid until the year 2106, in a 64-bit field. */
+  /**
+   * The largest last-access time in a frame, in seconds since 1970; it falls in the year 2106. The
+   * field has 64 bits, but Pound uses only 32 of them.
+   */
   static final long MAX_SECONDS = 0xffff_ffffL;
 
   private PoundFrameFormat() {}

@@ -170,8 +170,8 @@ final class PoundFrameHandler {
 
   /**
    * Tells {@link StandbySyncVerificationSchedule} whether a session that Pound deleted had expired.
-   * The deletion of an unexpired session makes a dump due. An expiry shows when Pound last swept
-   * its expired sessions.
+   * If it had not, the schedule calls for a session dump. If it had, the schedule learns when Pound
+   * last swept its expired sessions.
    *
    * <p>If both arguments are null, the session counts as expired, because ssyncd discards its
    * copies of expired sessions.

@@ -83,8 +83,8 @@ final class PoundGracefulClose {
     FrameEncoder.marker(config.farm(), marker);
     marker.flip();
     if (secondConnection.write(marker) == 0) {
-      // The write timed out, so Pound has stopped reading. It then sends no events either, so the
-      // first connection does not need to be drained.
+      // The write timed out, so Pound has stopped reading. Such a Pound sends no events either, so
+      // there is nothing to drain from connectionToClose.
       return;
     }
     long deadline = System.nanoTime() + config.closeTimeout().toNanos();

@@ -183,10 +183,11 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /**
-   * Returns how long to wait before rechecking a Pound that sends no session events. Zero means
-   * that a dump may be requested now.
+   * Returns the time until the next check of a Pound that sends no session events. The check
+   * requests a session dump. Returns zero if a dump may be requested now, which is always the case
+   * if Pound sends events.
    *
-   * @param on the connection to that Pound
+   * @param on the connection to Pound
    */
   public Duration deafPause(PoundConnection on) {
     Dump last = on.lastDump();
@@ -198,8 +199,9 @@ public final class PoundLink implements AutoCloseable {
 
   /**
    * Checks whether a Pound that stopped sending session events has resumed. Call this method
-   * periodically; it does nothing until the delay between checks has elapsed. The check blocks
-   * until Pound responds, or until Pound has been unresponsive for {@link
+   * periodically. It does nothing until the delay from {@link #deafPause} has elapsed.
+   *
+   * <p>The check blocks until Pound responds, or has been unresponsive for {@link
    * PoundLinkConfig#answerTimeout}.
    */
   public void askDeafAgain() {
@@ -281,7 +283,8 @@ public final class PoundLink implements AutoCloseable {
       } catch (IOException e) {
         health.onConnectionFailure(createPoundUnreachableWarning(e.getMessage()));
       } catch (RuntimeException | LinkageError e) {
-        // A LinkageError means that jnr's native library could not be unpacked or loaded.
+        // Catch LinkageError too, because it is thrown if jnr's native library cannot be unpacked
+        // or loaded.
         log.error(
             "Farm {}: unexpected error while reading from Pound. Reconnecting.", config.farm(), e);
         health.onConnectionFailure(createPoundUnreachableWarning("internal error: " + e));
@@ -374,9 +377,9 @@ public final class PoundLink implements AutoCloseable {
             process.pid(),
             consecutiveFailures == 1 ? "Reconnecting." : "Restart Pound's worker process.");
       }
-      // If this is the first consecutive check that found no events, return false to force a
-      // reconnect. Pound sends events only to its newest connection, so reconnecting helps if
-      // another program has connected. If later checks also fail, stay connected.
+      // After the first check that finds no events, return false to force a reconnect. That helps
+      // if another program has connected, because Pound sends events only to its newest connection.
+      // If the following checks find no events either, stay connected.
       return consecutiveFailures > 1;
     }
     if (dump.proves()) {

@@ -86,8 +86,8 @@ public record PoundLinkConfig(
     private static final int MAX_DOUBLINGS = 20;
 
     /**
-     * Creates a {@link Backoff} whose delays start at {@code least} and never exceed {@code most}.
-     * Both limits are rounded down to whole milliseconds.
+     * Creates a {@link Backoff} whose delays start at {@link #least()} and never exceed {@link
+     * #most()}. Both limits are rounded down to whole milliseconds.
      */
     Backoff newBackoff() {
       long maxMillis = Math.min(least.toMillis() << MAX_DOUBLINGS, most.toMillis());
@@ -102,11 +102,13 @@ public record PoundLinkConfig(
    * updates, plus {@code grace}.
    *
    * <p>The grace period lets Pound expire the session first. Pound 2.8a.15 sweeps expired sessions
-   * every 60 s, but checks its clock only every {@code Alive} seconds. With {@code Alive 59},
-   * sweeps are 118 s apart, and more if Pound waits for dead backends. The default of three minutes
+   * once 60 s have passed, but checks the time only at the interval of the {@code Alive} setting in
+   * pound.cfg. With {@code Alive 59}, only every second check starts a sweep, so sweeps are 118 s
+   * apart. They are further apart if Pound waits for dead backends. The default of three minutes
    * covers this delay and Pound's rounding to whole seconds.
    *
-   * @param grace must exceed the longest time between two of Pound's sweeps
+   * @param grace the extra idle time, which must exceed the longest time between two of Pound's
+   *     sweeps
    * @param interval the time between two scans of the replicated state
    */
   public record Expiry(Duration grace, Duration interval) {

@@ -28,7 +28,8 @@ public final class PoundMonitor {
   private static final Duration PING_TIMEOUT = Duration.ofSeconds(2);
 
   /**
-   * A process suspension or a reconnection that is shorter than this does not count as an outage.
+   * How long Pound may be suspended (SIGSTOP), or ssyncd may take to reconnect to it, before Pound
+   * counts as unavailable.
    */
   private static final Duration GRACE = Duration.ofMillis(1_200);
 

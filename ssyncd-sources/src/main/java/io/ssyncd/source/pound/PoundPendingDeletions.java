@@ -67,9 +67,9 @@ final class PoundPendingDeletions {
   }
 
   /**
-   * Returns how many of Pound's session deletions were deliberately not replicated. That happens if
-   * a service loses all its sessions at once, or if a clock step may have made Pound expire a
-   * session early.
+   * Returns how many of Pound's session deletions were deliberately not replicated. ssyncd discards
+   * a deletion if the service lost all its sessions at once. It also does so if a clock step may
+   * have made Pound expire the session early.
    */
   long discardedDeletionCount() {
     return discardedCount;

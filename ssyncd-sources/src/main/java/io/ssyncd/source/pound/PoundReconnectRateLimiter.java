@@ -18,7 +18,7 @@ final class PoundReconnectRateLimiter {
   private long lastNanos;
 
   /**
-   * The minimum time between the last reconnection and the next, or zero before the first
+   * How long after the last reconnection the next one is allowed. Zero before the first
    * reconnection.
    */
   private long pauseNanos;

@@ -22,17 +22,18 @@ final class PoundRestartDetector {
   void setBaselineProcessForRestartDetection(
       @Nullable PeerProcess connectedProcess, @Nullable PeerProcess lastWrittenProcess) {
     // The baseline is normally the Pound process to which ssyncd last wrote the replicated
-    // sessions. If the connected process was already reported as a restart, use that process
-    // instead, even if writing to it failed. Otherwise the same restart would be reported twice.
+    // sessions. If the restart that created the connected process was already reported, use the
+    // connected process instead, even if writing to it failed. Otherwise that restart would be
+    // reported twice.
     boolean alreadyReported =
         connectedProcess != null && connectedProcess.equals(reportedAsReplacement);
     bound = lastWrittenProcess == null || alreadyReported ? connectedProcess : lastWrittenProcess;
   }
 
   /**
-   * Returns whether the given Pound process is the baseline process that {@link
-   * #setBaselineProcessForRestartDetection} chose. If it is not, Pound was restarted. This method
-   * then remembers the new process, and the caller must report the restart.
+   * Returns whether the given Pound process is the expected one, as chosen by {@link
+   * #setBaselineProcessForRestartDetection}. A different process means that Pound was restarted.
+   * This method then remembers the new process, and the caller must report the restart.
    */
   boolean checkSameProcessOrRecordRestart(PeerProcess process) {
     if (process.equals(bound)) {

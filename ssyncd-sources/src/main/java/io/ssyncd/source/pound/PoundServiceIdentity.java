@@ -33,12 +33,12 @@ record PoundServiceIdentity(
   }
 
   /**
-   * A string that identifies a service. Its hash can serve as the service's stable ID, an ID that
+   * A string that identifies a service. Its hash can serve as the service's stable ID, which
    * survives reordering of pound.cfg.
    *
-   * @param unnamedServiceTakesPrecedence whether the ID refers to an unnamed service instead of
-   *     this one, if both have the same request matching rules. True if this service has a name but
-   *     the string contains only its rules.
+   * @param unnamedServiceTakesPrecedence true if this service has a name, but the string contains
+   *     only its request matching rules. If an unnamed service has the same rules, the ID then
+   *     refers to the unnamed service.
    */
   record StableIdCandidate(String text, boolean unnamedServiceTakesPrecedence) {
     static StableIdCandidate withoutUnnamedServicePrecedence(String text) {

@@ -36,8 +36,8 @@ final class PoundSocket implements Closeable {
   /**
    * Connects to the socket at {@code path}.
    *
-   * @throws LinkException with the path and the cause; a full listen backlog (Pound's is 2) is a
-   *     transient failure
+   * @throws LinkException if connecting fails; the message gives the path and the cause. The
+   *     failure is temporary if Pound's listen backlog, which has a size of 2, is full.
    */
   static PoundSocket connect(Path path) throws IOException {
     if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {

@@ -48,9 +48,10 @@ public final class PoundSource implements SessionSource {
   private @Nullable StandbyPoundSessionCollector standby;
 
   /**
-   * The wall clock's offset from cluster time when this source last requested a rewrite of all
-   * sessions to Pound. Empty if no rewrite is needed. Remembering the offset prevents a second
-   * request for the same clock step. Only the worker thread uses this field.
+   * The wall clock's offset from cluster time at the last request to rewrite all sessions to Pound;
+   * empty if no rewrite is needed. A rewrite is requested after a large forward step of the wall
+   * clock. Remembering the offset prevents a second request for the same step. Only the worker
+   * thread uses this field.
    */
   private OptionalLong rewriteRequestedAtError = OptionalLong.empty();
 
@@ -479,8 +480,8 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Returns whether this source currently submits each of Pound's session changes for replication,
-   * which requires that it is started and has read Pound's sessions.
+   * Returns whether this source currently submits Pound's session changes for replication. It does
+   * so only after it has been started and has read Pound's sessions.
    */
   public boolean reporting() {
     synchronized (lock) {

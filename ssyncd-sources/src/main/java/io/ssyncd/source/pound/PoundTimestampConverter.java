@@ -27,15 +27,14 @@ public final class PoundTimestampConverter {
   private final FarmFile farm;
 
   /**
-   * Past offsets of the wall clock from cluster time, in milliseconds. Pound may still hold
-   * timestamps that were taken at any of them.
+   * The offsets that the wall clock has had from cluster time, in milliseconds. They are kept
+   * because Pound may still hold timestamps that it recorded while an earlier offset applied.
    */
   private final NavigableSet<Long> pastOffsetsMs = new TreeSet<>();
 
   /**
-   * The baseline for detecting forward steps of the wall clock. It is the lowest offset (wall clock
-   * minus cluster time) since ssyncd last rewrote all sessions to Pound. The size of a step is the
-   * current offset minus this value.
+   * The lowest offset (wall clock minus cluster time) since ssyncd last rewrote all sessions to
+   * Pound. If the current offset is higher, the wall clock has stepped forward by the difference.
    */
   private long lowestOffsetMs;
 
@@ -99,9 +98,10 @@ public final class PoundTimestampConverter {
   }
 
   /**
-   * Returns a copy of the session that has the age that Pound sees. A forward step of the wall
-   * clock makes sessions look older to Pound, so the copy's last-access time is moved back by the
-   * size of the step. Small steps are ignored; see {@link #needsSessionRewriteAfterClockStep}.
+   * Returns a copy of the session that is as old as the session appears to Pound. A forward step of
+   * the wall clock makes sessions look older to Pound, so the copy's last-access time is moved back
+   * by the size of the step. Small steps are ignored; see {@link
+   * #needsSessionRewriteAfterClockStep}.
    */
   public HttpSession subtractClockJumpFromLastAccess(HttpSession session) {
     return shiftLastAccess(session, -significantForwardClockJumpMs());

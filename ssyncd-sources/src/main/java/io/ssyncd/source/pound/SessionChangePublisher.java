@@ -63,8 +63,9 @@ final class SessionChangePublisher {
   /**
    * Restarts or stops the publishing of session changes.
    *
-   * <p>Passing a new ingest queue means that this member has just become leader. The setting {@code
-   * http.adopt} then decides whether the sessions that Pound already holds are replicated.
+   * <p>An ingest queue that differs from the previous one means that this member has just become
+   * leader. The setting {@code http.adopt} then decides whether the sessions that Pound already
+   * holds are replicated.
    *
    * @param ingestQueue the ingest queue to publish to, or null to stop
    */
@@ -126,8 +127,8 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Returns whether publishing is active and {@link #restartOrStopPublishing} has not been called
-   * since the caller started publishing.
+   * Returns whether the publishing that the caller started is still active. Returns false once
+   * {@link #restartOrStopPublishing} has been called, even if publishing has started again since.
    *
    * @param expectedGeneration the ID that {@link #startPublishingAndReturnGeneration} returned to
    *     the caller
@@ -315,8 +316,8 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Proposes the deletion of an expired session, unless a delayed deletion is already pending for
-   * it.
+   * Submits the deletion of an expired session for replication. Does nothing if Pound has already
+   * deleted the session and that deletion is not yet committed.
    *
    * @param localPoundKey the session's key in the local Pound, or null if the local Pound has no
    *     matching service
@@ -333,8 +334,8 @@ final class SessionChangePublisher {
    * old key.
    *
    * <p>If an update of the session was submitted but is not yet committed, the updated version is
-   * moved. If its deletion was submitted, only the old key is deleted. A deletion that is still
-   * being delayed does not prevent the move.
+   * moved. If its deletion was submitted, only the old key is deleted. A deletion that {@link
+   * PoundDeletionPolicy} is still delaying does not prevent the move.
    *
    * @param sessionInLocalPound the same session, with the service and backend indexes of the local
    *     Pound

@@ -34,8 +34,8 @@ public final class SessionsWrittenSinceDump {
       Mirror reported,
       Predicate<HttpSession> expired,
       Executor background) {
-    // Allow more than twice the configured session limit, because expired sessions stay in this set
-    // until the next periodic cleanup.
+    // The capacity must be well above the configured session limit, because expired sessions also
+    // take up space until removeExpiredSessionsIfDue removes them.
     long bound = 2L * (config.maxSessions() + (long) MIN_ADDED_PER_PRUNING);
     this.sessions = new Mirror(config.farm(), (int) Math.min(Integer.MAX_VALUE, bound));
     this.reported = reported;

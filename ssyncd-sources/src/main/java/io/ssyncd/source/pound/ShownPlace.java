@@ -16,8 +16,8 @@ public final class ShownPlace {
   private ShownPlace() {}
 
   /**
-   * Returns the command output fields that identify a session's service, for a service that this
-   * host's Pound does not have.
+   * Returns the command output fields that identify a session's service. Use this method if this
+   * host's Pound does not have the service.
    */
   public static Fields elsewhere(HttpKey key) {
     return service(

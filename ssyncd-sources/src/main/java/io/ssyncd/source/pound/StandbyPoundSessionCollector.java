@@ -64,9 +64,9 @@ final class StandbyPoundSessionCollector {
     if (mirrored.versionReplacedByLastPoundEvent() == null && sent == null) {
       created.onRecordCreatedLocally(replicatedForm.key(), session.lastAccessMs());
     }
-    // Last-access updates are normally throttled. Publish every update of a session that a client
-    // recently created on this standby, so that the replicated session is not older than the copy
-    // in this standby's Pound.
+    // Bypass the throttling of last-access updates if a client recently created the session on this
+    // standby. Otherwise the replicated session could be older than the copy in this standby's
+    // Pound.
     if (created.wasCreatedShortlyBefore(replicatedForm.key(), session.lastAccessMs())
         || hasChangedEnoughToPublish(mirrored)) {
       intake.offer(replicatedForm);

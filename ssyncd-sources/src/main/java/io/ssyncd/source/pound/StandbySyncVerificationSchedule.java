@@ -19,10 +19,10 @@ final class StandbySyncVerificationSchedule {
   private static final int MAX_SESSIONS_FOR_READ_BACK = 20_000;
 
   /**
-   * The largest ratio of the sessions in Pound to the sessions written since the last dump at which
-   * a standby routinely verifies its writes with a dump. The first {@link #SMALL_FARM_SESSIONS}
-   * sessions in Pound are not counted. Up to this ratio, the dump costs Pound far less time than
-   * the writes did.
+   * Limits routine dumps, with which a standby verifies its writes. Pound may hold at most this
+   * many sessions for each session written since the last dump, not counting the first {@link
+   * #SMALL_FARM_SESSIONS}. Up to this ratio, the dump costs Pound far less time than the writes
+   * did.
    */
   private static final int MAX_TOTAL_TO_SENT_RATIO = 4;
 
@@ -40,9 +40,9 @@ final class StandbySyncVerificationSchedule {
   private static final Duration MIN_SPACING = Duration.ofSeconds(10);
 
   /**
-   * The earliest time after one of Pound's sweeps of expired sessions at which the next sweep is
-   * expected. Routine dumps are avoided while a sweep is expected, because a dump during a sweep
-   * can crash Pound. Pound sweeps every 60 to 120 s, depending on its {@code Alive} setting; see
+   * Pound's next sweep of expired sessions is expected no sooner than this long after the previous
+   * one. Routine dumps are avoided while a sweep is expected, because a dump during a sweep can
+   * crash Pound. Pound sweeps every 60 to 120 s, depending on its {@code Alive} setting; see
    * thr_timer in Pound's svc.c.
    */
   private static final Duration EARLIEST_NEXT_SWEEP = Duration.ofSeconds(55);

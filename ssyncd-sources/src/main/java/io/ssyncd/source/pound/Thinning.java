@@ -6,14 +6,14 @@ import java.time.Duration;
  * Throttles the replication of a session's last-access time to one update per interval. Without
  * throttling, 100,000 busy sessions would cause 100,000 changes per second.
  *
- * <p>The interval is a fraction of the service's TTL, which is precise enough for stickiness. It is
- * raised to {@code least}, but not beyond half of the TTL or one second, whichever is longer. With
- * a longer interval, the replicated time could become so old that a new leader would expire a busy
- * session.
+ * <p>The interval is the service's TTL divided by {@code fraction}, which is precise enough for
+ * stickiness. If that is shorter than {@code least}, the interval is {@code least}.
+ *
+ * <p>The interval never exceeds half of the TTL or one second, whichever is longer. Otherwise the
+ * replicated time could become so old that a new leader would expire a busy session.
  *
  * @param least the minimum interval between replicated updates of a session
- * @param fraction the divisor of the TTL that gives the interval, such as 20 for one twentieth; at
- *     least 2
+ * @param fraction the divisor of the TTL, such as 20 for one twentieth; at least 2
  * @param unknownTtl the interval for a service whose TTL is unknown
  */
 public record Thinning(Duration least, int fraction, Duration unknownTtl) {
@@ -25,8 +25,7 @@ public record Thinning(Duration least, int fraction, Duration unknownTtl) {
       new Thinning(Duration.ofSeconds(1), 20, Duration.ofSeconds(5));
 
   /**
-   * Pound's timestamps have one-second resolution, and Pound reports a session at most once per
-   * second.
+   * The resolution of Pound's timestamps. Pound also reports a session at most once in this time.
    */
   private static final long POUND_TICK_MS = 1_000;
 

@@ -69,9 +69,9 @@ final class CachedRecentRow {
   }
 
   /**
-   * Cancels ssyncd's own expiry of this row. A restored row carries the time of the restore, so
-   * ssyncd normally deletes the row itself when the replicated entry expires. After this call, only
-   * the row's timestamp in the kernel determines its expiry.
+   * Stops ssyncd from deleting this row when its replicated entry expires. ssyncd normally does
+   * that for a row that carries the time of its restore, because the row looks newer than it is.
+   * After this call, only the row's timestamp in the kernel determines its expiry.
    */
   void stopExpiringWithReplicatedEntry() {
     hasWriteTimestamp = false;
@@ -94,7 +94,10 @@ final class CachedRecentRow {
         : moment.toWallMs(row.lastSeen());
   }
 
-  /** Returns whether this member wrote the cached row, and no packet has refreshed it since. */
+  /**
+   * Returns whether ssyncd wrote this row and, according to the cached copy, no client packet has
+   * refreshed it since.
+   */
   boolean hasNoPacketsSinceRestore(JiffiesWidth width) {
     return hasNoPacketsSinceRestore(row, width);
   }

@@ -63,7 +63,10 @@ final class ConntrackEvents {
   private final AtomicLong hints = new AtomicLong();
   private final AtomicLong restarts = new AtomicLong();
 
-  /** Whether conntrack has ever printed output without exiting right afterwards. */
+  /**
+   * Whether conntrack has ever reported an event. Any output counts as an event, except that of a
+   * run that exited right after starting, which is an error message.
+   */
   private volatile boolean receivedEvent;
 
   private boolean absenceLogged;
@@ -178,8 +181,8 @@ final class ConntrackEvents {
           boolean before = receivedEvent;
           began = System.nanoTime();
           String end = runConntrackUntilExit(began);
-          // If conntrack exited right after starting, its output was an error message, so do not
-          // count that output as a received event.
+          // If conntrack exited right after starting, it printed an error message rather than an
+          // event. Keep the flag set in that case only if an earlier run had set it.
           receivedEvent &= before || System.nanoTime() - began > STARTUP_PERIOD_NANOS;
           if (isStopRequested()) {
             return;

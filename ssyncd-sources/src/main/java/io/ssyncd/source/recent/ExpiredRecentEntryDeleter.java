@@ -10,12 +10,12 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Deletes expired xt_recent entries from the replicated state once the local kernel table no longer
- * holds them. An expired entry is absent from the kernel if ssyncd removed it there on expiry, or
- * never wrote it because it was too old.
+ * Deletes an expired xt_recent entry from the replicated state once the local kernel table no
+ * longer holds it. The kernel lacks such an entry in two cases: ssyncd removed the row when the
+ * entry expired, or the entry was too old to be written at all.
  *
  * <p>Only existing tables with a configured entry lifetime are checked. Each poller has its own
- * instance; not thread-safe.
+ * instance. Not thread-safe.
  */
 final class ExpiredRecentEntryDeleter {
   /** Extra time before an expired entry is deleted, because the members' clocks differ slightly. */

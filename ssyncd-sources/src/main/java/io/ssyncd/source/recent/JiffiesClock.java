@@ -33,8 +33,8 @@ public final class JiffiesClock {
   static final int READINGS = 50;
 
   /**
-   * The tolerance for a jiffies counter that is behind its predicted value. A lag of more than one
-   * tick plus this tolerance suggests a clock jump.
+   * How far the jiffies counter may lag behind its predicted value, in addition to one tick. A
+   * larger lag suggests a clock jump.
    */
   private static final long MAX_LAG_NANOS = 50_000_000;
 
@@ -60,7 +60,10 @@ public final class JiffiesClock {
    */
   private static final int MOMENT_READINGS = 10;
 
-  /** How long a reading of the jiffies counter is trusted before the counter is read again. */
+  /**
+   * The maximum age of the last reading of the jiffies counter. If the reading is older, the
+   * counter is read again to verify the calibration.
+   */
   private static final long CONFIRM_NANOS = 100_000_000;
 
   private static final Logger log = LoggerFactory.getLogger(JiffiesClock.class);

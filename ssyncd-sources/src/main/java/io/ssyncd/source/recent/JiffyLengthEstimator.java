@@ -18,15 +18,15 @@ final class JiffyLengthEstimator {
   static final long MIN_SAMPLE_GAP_NANOS = 300_000_000;
 
   /**
-   * At boot, the jiffies counter starts 300 seconds before the value 2^32 (INITIAL_JIFFIES in
-   * linux/jiffies.h).
+   * The uptime at which the jiffies counter reaches 2^32, where a 32-bit counter wraps around. The
+   * kernel chooses the counter's initial value accordingly (INITIAL_JIFFIES in linux/jiffies.h).
    */
   private static final double WRAP_SECONDS = 300;
 
   /**
    * The tick length is not estimated while the uptime is within this many seconds of {@link
-   * #WRAP_SECONDS}. The estimate divides by the difference between those two times. That difference
-   * can be off by 0.25 s, so a small difference would give an inaccurate result.
+   * #WRAP_SECONDS}. The estimate uses the uptime minus {@link #WRAP_SECONDS}, which can be off by
+   * 0.25 s. If that difference is small, the error makes the estimate inaccurate.
    */
   private static final double NEAR_WRAP_SECONDS = 30;
 

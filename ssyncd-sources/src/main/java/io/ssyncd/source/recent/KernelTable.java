@@ -36,8 +36,8 @@ public final class KernelTable {
   private TableFiles.@Nullable Sight handle;
 
   /**
-   * A leadership check that is saved when this member writes the kernel table as leader. The check
-   * passes only during that Raft term. Null if this member has never written the table as leader.
+   * Tests whether this member is still the leader in the Raft term in which it last wrote the
+   * kernel table. Null if this member has never written the table as leader.
    */
   private WriteOrder.@Nullable Fence leaderFence;
 
@@ -87,8 +87,8 @@ public final class KernelTable {
   /**
    * Clears the row cache after the kernel has destroyed the xt_recent table.
    *
-   * @return the addresses of the cached rows that a scan had already found missing before the table
-   *     was destroyed
+   * @return the addresses of the cached rows that, according to a scan, had already disappeared
+   *     from the kernel table before it was destroyed
    */
   List<RecentAddress> clearCacheAndListAddressesMissingFromScans() {
     List<RecentAddress> before = new ArrayList<>();
@@ -112,11 +112,11 @@ public final class KernelTable {
 
   /**
    * Marks the kernel table as authoritative, because this member, as leader, has written the
-   * replicated entries to it. From now on, rows that disappear from the table are also deleted from
-   * the replicated state.
+   * replicated entries to it. While the table is authoritative, rows that disappear from it are
+   * also deleted from the replicated state.
    *
-   * @param now a check that passes only while this member remains the leader; once it fails,
-   *     missing rows are no longer treated as deletions
+   * @param now tests whether this member is still the leader; the table stops being authoritative
+   *     once the test fails
    */
   public void truthFor(WriteOrder.Fence now) {
     leaderFence = now;
@@ -159,9 +159,9 @@ public final class KernelTable {
   }
 
   /**
-   * Records that ssyncd wrote {@code entry} to a kernel that stamps the row with the current time,
-   * because it cannot restore the original timestamps. As a result, iptables rules keep matching
-   * the row after the entry should have expired.
+   * Records that ssyncd wrote {@code entry} to a kernel that cannot restore the original
+   * timestamps. The row carries the time of the write instead, so iptables rules keep matching it
+   * after the entry should have expired.
    *
    * @param row the row as written, without timestamps that packets may have added since
    */
@@ -191,10 +191,10 @@ public final class KernelTable {
   }
 
   /**
-   * Records in the cache that an existing kernel row now represents a newer version of its
-   * replicated entry. Nothing is written to the kernel.
+   * Updates the replicated entry that is cached with a kernel row. Does nothing if no row is cached
+   * for the entry's address. Nothing is written to the kernel.
    *
-   * @param entry the newer version
+   * @param entry a newer version of the replicated entry
    */
   public void standsFor(RecentEntry entry) {
     CachedRecentRow known = rows.get(RecentAddress.of(entry.key().address()));
@@ -248,7 +248,10 @@ public final class KernelTable {
     return known != null && known.hasNoPacketsSinceRestore(row, width);
   }
 
-  /** Returns whether this daemon process wrote the row, and no packet has changed the row since. */
+  /**
+   * Returns whether this daemon process wrote the row, and no packet has changed the row since.
+   * Unlike {@link #isOwn}, this method also requires the row to equal its cached copy.
+   */
   public boolean isUntouched(RecentRow row, JiffiesWidth width) {
     CachedRecentRow known = rows.get(row.address());
     return known != null && known.hasNoPacketsSinceRestore(row, width) && known.row.equals(row);

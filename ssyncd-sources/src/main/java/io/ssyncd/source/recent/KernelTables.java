@@ -118,10 +118,10 @@ public final class KernelTables {
   }
 
   /**
-   * Sets which xt_recent tables this host stores in another form, such as nftables maps. Those
-   * tables need not exist in this host's kernel.
+   * Sets which replicated xt_recent tables this host stores elsewhere, such as in nftables maps.
+   * Those xt_recent tables need not exist on this host.
    *
-   * @param what returns true for a table whose entries are stored in another form
+   * @param what returns true for a table whose entries are stored elsewhere
    */
   public void takenInElsewhere(Predicate<Scope> what) {
     storedElsewhere = what;
@@ -154,7 +154,7 @@ public final class KernelTables {
     return tables.computeIfAbsent(name, KernelTable::new);
   }
 
-  /** Returns the row caches of all xt_recent tables that have one, as a copy of the list. */
+  /** Returns a new list of all row caches that {@link #table} has created. */
   public List<KernelTable> known() {
     return List.copyOf(tables.values());
   }
@@ -232,8 +232,8 @@ public final class KernelTables {
   }
 
   /**
-   * Allows one log message per minute, because a malformed row stays in its table and is read many
-   * times per second.
+   * Returns whether a malformed row may be logged now. At most one message per minute is allowed,
+   * because a malformed row stays in its table and is read many times per second.
    */
   boolean tryAcquirePermitToLogMalformedRow(long now) {
     long last = lastLoggedNanos.get();

@@ -349,8 +349,8 @@ final class RecentPoller implements Runnable {
   }
 
   /**
-   * Handles a table that was re-created because its iptables rules were reloaded. The lost rows are
-   * restored rather than replicated as deletions.
+   * Handles a table that was re-created because its iptables rules were reloaded. The rows that the
+   * table lost are written back from the replicated state, and are not replicated as deletions.
    */
   private void onTableRecreated(KernelTable table) {
     int rows = table.knownRows();

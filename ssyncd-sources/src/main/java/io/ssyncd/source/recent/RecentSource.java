@@ -19,16 +19,17 @@ import org.jspecify.annotations.Nullable;
  * Ingests changes from this host's xt_recent tables by polling, because the kernel sends no
  * notifications. Conntrack events only trigger earlier polls; see {@link ConntrackEvents}.
  *
- * <p>Changes are detected by comparing raw jiffies. Each timestamp is converted to wall-clock time
- * only once, because a second conversion could differ by a tick. A row that is missing in two
- * consecutive scans is replicated as a deletion, even if it was the table's last row.
+ * <p>Changes are detected by comparing timestamps in raw jiffies (kernel ticks). Each timestamp is
+ * converted to wall-clock time only once, because a second conversion could differ by a tick. A row
+ * that is missing in two consecutive scans is replicated as a deletion, even if it was the table's
+ * last row.
  *
- * <p>If a table disappears or is re-created, its iptables rules were removed or reloaded, so
- * nothing is deleted. This class instead requests that the replicated entries be written back to
- * the table, at most once per {@link WriteBack#PAUSE}.
+ * <p>A table disappears or is re-created when its iptables rules are removed or reloaded. Its rows
+ * then do not count as deleted. This class instead requests that the replicated entries be written
+ * back to the table, at most once per {@link WriteBack#PAUSE}.
  *
- * <p>If a policy sets a lifetime, expired entries leave the replicated state once the kernel no
- * longer holds them; see {@link ExpiredRecentEntryDeleter}.
+ * <p>If a {@link TablePolicy} sets a lifetime, an expired entry is deleted from the replicated
+ * state once the kernel no longer holds it; see {@link ExpiredRecentEntryDeleter}.
  */
 public final class RecentSource implements SessionSource {
   private final KernelTables tables;
@@ -67,8 +68,8 @@ public final class RecentSource implements SessionSource {
   }
 
   /**
-   * Starts polling on a standby, to report the entries that client packets create or refresh in the
-   * standby's kernel. Standby polling keeps its own counters and warnings, because {@link #status}
+   * Starts polling on a follower, to report the entries that client packets create or refresh in
+   * its kernel. The counters and warnings of this polling do not appear in {@link #status}, which
    * describes only the polling done as leader.
    */
   @Override
@@ -107,9 +108,9 @@ public final class RecentSource implements SessionSource {
   }
 
   /**
-   * Called after an operator has emptied an xt_recent table in the kernel. Deletes the table's
-   * replicated entries and discards its pending changes. The caller must hold the table's lock.
-   * Does nothing if this source is stopped.
+   * Deletes the replicated entries of an xt_recent table that an operator has emptied in the
+   * kernel. Also discards the table's changes that are still waiting to be replicated. The caller
+   * must hold the table's lock. Does nothing if this source is stopped.
    */
   public synchronized void cleared(String table) {
     RecentPoller current = poller;

@@ -38,8 +38,8 @@ final class RecentTableChangePublisher {
    * Publishes the deletion of rows that were already missing from an xt_recent table before the
    * kernel destroyed that table.
    *
-   * @param addressesDeletedBeforeTableRemoval the addresses of those rows. It must not include rows
-   *     that vanished only through the table's destruction, because ssyncd restores those.
+   * @param addressesDeletedBeforeTableRemoval the addresses of the rows to delete. Leave out the
+   *     rows that still existed when the table was destroyed, because ssyncd restores those.
    */
   static void publishDeletionsSeenBeforeTableWasRemoved(
       KernelTable table,
@@ -65,9 +65,9 @@ final class RecentTableChangePublisher {
   /**
    * Submits for replication each row that is newer in the kernel than in the replicated state.
    *
-   * @param isFirstScan whether this is the table's first scan since polling started. If this member
-   *     has restored the table as leader, the first scan also replicates the deletion of rows that
-   *     have disappeared since that restore.
+   * @param isFirstScan whether this is the table's first scan since polling started. If this leader
+   *     has written the replicated entries to the table, the first scan also replicates the
+   *     deletion of rows that have disappeared since that write.
    * @return whether any change was found
    * @throws IOException if timestamps cannot be converted; the remaining rows are then not
    *     processed
@@ -86,8 +86,9 @@ final class RecentTableChangePublisher {
       RecentKey key = new RecentKey(table.name(), row.address().toBytes());
       SessionRecord replicatedRecord = reporter.table().get(key);
       if (row.ttl() == 0 && replicatedRecord instanceof RecentEntry entry && !same) {
-        // The row's IP TTL is 0, so the row was not created by a packet. An operator, or this
-        // daemon before a restart, wrote it through /proc.
+        // An IP TTL of 0 means that no packet created the row. An operator, or this daemon before a
+        // restart, wrote it through /proc. Treat the row as a restored copy of the replicated
+        // entry, and do not replicate it.
         cacheRow(row).markRestoredWithWriteTimeAsLastSeen(entry);
         continue;
       }
@@ -113,8 +114,8 @@ final class RecentTableChangePublisher {
   }
 
   /**
-   * Returns whether the cluster deleted this entry after the client's last packet. If so, the local
-   * kernel's row is a stale leftover from when another member was leader.
+   * Returns whether the entry was deleted from the replicated state after the client's last packet.
+   * If so, the row in this host's kernel is stale, and replicating it would undo the deletion.
    */
   private boolean wasDeletedByClusterAfterLastPacket(RecentEntry entry)
       throws IOException, InterruptedException {
@@ -129,8 +130,8 @@ final class RecentTableChangePublisher {
   private boolean deleteOrForgetRowsMissingFromFirstScan(List<CachedRecentRow> missingRows) {
     if (table.isTruth()) {
       // Polling has restarted, and deletions submitted before the restart may never have been
-      // committed. A deletion is submitted once its row has been missing from enough scans. Reset
-      // that count for each row, so that the deletion is submitted again.
+      // committed. A deletion is submitted when a row's missedScans reaches
+      // MISSED_SCANS_BEFORE_DELETE. Reset missedScans, so that each deletion is submitted again.
       missingRows.forEach(gone -> gone.missedScans = 0);
       return publishDeletionsOfRowsMissingFromKernel(missingRows);
     }
@@ -177,8 +178,8 @@ final class RecentTableChangePublisher {
     boolean changed = false;
     for (RecentRow row : scan.changedRows()) {
       CachedRecentRow known = table.rows.get(row.address());
-      // Skip rows that show no client traffic. The kernel records an IP TTL of 0 for a row that no
-      // packet has touched.
+      // Skip rows that show no client traffic. Either no packet created the row (its IP TTL is 0),
+      // or this daemon wrote the row and no packet has changed it since.
       if (row.ttl() == 0 || table.isUntouched(row, clock.width())) {
         continue;
       }

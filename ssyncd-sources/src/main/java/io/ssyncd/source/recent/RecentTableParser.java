@@ -17,7 +17,8 @@ import java.util.Arrays;
  */
 public final class RecentTableParser {
   /**
-   * The maximum row length, which allows for 65,536 timestamps of 20 digits plus a separator each.
+   * The maximum row length. It allows for 65,536 timestamps, each with 20 digits and a two-byte
+   * separator, and 256 bytes for the other fields.
    */
   public static final int MAX_ROW_BYTES = 65_536 * 22 + 256;
 

@@ -41,8 +41,8 @@ final class RecentTableScan implements RowHandler {
     CachedRecentRow known = table.rows.get(row.address());
     if (known != null
         && known.missedScans >= RecentTableChangePublisher.MISSED_SCANS_BEFORE_DELETE) {
-      // Earlier scans missed this row, so its deletion was already submitted for replication. The
-      // row has reappeared, so treat it as new.
+      // This row was missing from earlier scans, so its deletion was already submitted for
+      // replication. The row has reappeared, so treat it as new.
       table.rows.remove(row.address());
       known = null;
     }
@@ -71,7 +71,10 @@ final class RecentTableScan implements RowHandler {
     return changedRows;
   }
 
-  /** Warns if an entry has more hits than can be replicated, and clears the warning otherwise. */
+  /**
+   * Warns if an entry has more packet timestamps (hits) than the {@link RecentEntry#MAX_STAMPS}
+   * that can be replicated. Clears the warning otherwise.
+   */
   void updateWarningAboutUnreplicatedHits(SourceHealth health) {
     int most = RecentEntry.MAX_STAMPS;
     if (maxHits <= most) {

@@ -14,9 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks which xt_recent tables exist on this host, and warns about missing ones. A table
- * disappears whenever its last iptables rule is removed. That does not delete the table's entries
- * from the replicated state. Each poller has its own instance; not thread-safe.
+ * Tracks which xt_recent tables exist on this host, and warns about missing ones. The kernel
+ * destroys a table when its last iptables rule is removed, but the table's entries stay in the
+ * replicated state. Each poller has its own instance; not thread-safe.
  */
 final class RecentTableTracker {
   private static final long MISSING_CHECK_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -107,8 +107,9 @@ final class RecentTableTracker {
   }
 
   /**
-   * Returns whether this host stores the entries of all replicated xt_recent tables elsewhere, such
-   * as in nftables maps.
+   * Returns whether this host needs no xt_recent table, because it stores the entries of every
+   * replicated table in another form, such as an nftables map. Returns false if no table is
+   * replicated.
    */
   private boolean areAllReplicatedTablesStoredElsewhere() {
     List<String> held =

@@ -11,8 +11,8 @@ import java.util.Arrays;
 public final class RowView {
   /**
    * The maximum number of timestamps per row: 65,536 from the kernel's ring buffer, plus one for
-   * the separate {@code last_seen} field. The kernel uses a 16-bit counter for the ring buffer (8
-   * bits before Linux 6.11).
+   * the separate {@code last_seen} field. The ring buffer cannot be larger, because the kernel
+   * indexes it with 16 bits (8 bits before Linux 6.11).
    */
   static final int MAX_STAMPS = (1 << 16) + 1;
 
@@ -22,8 +22,8 @@ public final class RowView {
   private long[] ring = new long[32];
 
   /**
-   * The timestamps from the kernel's ring buffer, oldest first, followed by {@code last_seen} if
-   * that is newer.
+   * The timestamps from the kernel's ring buffer, oldest first. The row's {@code last_seen} value
+   * is appended if it is newer than all of them.
    */
   private long[] stamps = new long[ring.length + 1];
 
@@ -88,8 +88,9 @@ public final class RowView {
    * Orders the row's timestamps from oldest to newest, and appends {@code lastSeen} if it is newer
    * than all of them.
    *
-   * <p>The kernel keeps the timestamps in a ring buffer. When a buffer of the maximum size has just
-   * wrapped around, the kernel prints the newest timestamp only in the {@code last_seen} field.
+   * <p>The kernel keeps the timestamps in a ring buffer. Appending is needed when a buffer of the
+   * maximum size has just wrapped around, because the kernel then prints the newest timestamp only
+   * in the {@code last_seen} field.
    *
    * @param nextRingBufferWriteIndex the ring buffer slot that the kernel writes next
    * @param lastSeen the row's {@code last_seen} field

@@ -42,8 +42,9 @@ final class ScratchTableJiffiesReader implements JiffiesReader {
     RecentTableParser parser = new RecentTableParser(table, width, lastSeen);
     files.read(table, parser::feed);
     parser.end();
-    // Read the clock after reading the table, so that the time is never earlier than the test
-    // entry's timestamp. Another writer may have updated that timestamp since the write above.
+    // Call System.nanoTime only after reading the table, so that its result is never earlier than
+    // the test entry's timestamp. Another writer may have updated that timestamp since the write
+    // above.
     long after = System.nanoTime();
     Long jiffies = lastSeen.jiffies;
     if (jiffies == null) {

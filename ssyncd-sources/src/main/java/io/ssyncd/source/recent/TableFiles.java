@@ -45,7 +45,8 @@ public interface TableFiles {
 
   /**
    * Opens a handle that detects when the table is destroyed, even if another table of the same name
-   * replaces it. The default implementation never detects this.
+   * replaces it. The default implementation returns a handle that always reports that the table
+   * exists.
    *
    * @throws java.nio.file.NoSuchFileException if no iptables rule uses the table
    */

@@ -4,14 +4,14 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Describes the iptables rules that use some xt_recent tables. The operator supplies these
- * settings, because ssyncd cannot query the rules. They matter on an unpatched kernel, which cannot
- * restore an entry's original timestamps.
+ * Describes the iptables rules that use a group of xt_recent tables. The operator supplies these
+ * settings, because ssyncd cannot query the rules. The settings matter with the stock xt_recent
+ * module, which, unlike ssyncd's patched module, cannot restore an entry's original timestamps.
  *
  * @param tables a glob of table names
  * @param persistence the lifetime of an entry, which is the {@code --seconds} value of the rules;
  *     empty if unknown
- * @param hits how many packet timestamps (hits) ssyncd writes per entry on an unpatched kernel
+ * @param hits how many packet timestamps (hits) ssyncd writes per entry with the stock module
  */
 public record TablePolicy(String tables, Optional<Duration> persistence, Hits hits) {
   /**
@@ -34,14 +34,14 @@ public record TablePolicy(String tables, Optional<Duration> persistence, Hits hi
    */
   public enum Hits {
     /**
-     * Restores each xt_recent entry with only one packet timestamp (hit). This is the safe choice
-     * for rate-limit rules: the kernel gives every restored hit the current time, so several old
-     * hits would look like a burst and could block the client.
+     * Restores each xt_recent entry with only one packet timestamp. This is the safe choice for
+     * rate-limit rules. The kernel sets every restored timestamp to the current time, so several
+     * old packets would look like a burst and could get the client blocked.
      */
     PRESENCE,
     /**
-     * Restores each xt_recent entry with its original number of packet timestamps (hits). The
-     * kernel gives all of them the current time.
+     * Restores each xt_recent entry with its original number of packet timestamps. The kernel sets
+     * all of these timestamps to the current time.
      */
     REPLAY
   }

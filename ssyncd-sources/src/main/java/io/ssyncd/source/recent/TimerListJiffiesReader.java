@@ -22,9 +22,9 @@ final class TimerListJiffiesReader implements JiffiesReader {
   static final int MAX_BYTES = 8 * 1024 * 1024;
 
   /**
-   * The size of the first read of {@code /proc/timer_list}. Even this small read makes the kernel
-   * generate the first CPU's entire section, including the jiffies value. A larger read would also
-   * generate the sections of other CPUs, which takes 15 ms in an emulated machine.
+   * The size of the first read of {@code /proc/timer_list}. It is small, so that the kernel
+   * generates only the first CPU's section, which includes the jiffies value. A larger read would
+   * also generate the sections of other CPUs, which takes 15 ms in an emulated machine.
    */
   static final int FIRST_BYTES = 256;
 
@@ -39,8 +39,9 @@ final class TimerListJiffiesReader implements JiffiesReader {
   private @Nullable Long now;
 
   /**
-   * Whether the parser has reached the first CPU's section of timer_list. By then, the kernel has
-   * already sampled the jiffies counter.
+   * Whether the parser has reached the first CPU's section of timer_list. The kernel sampled the
+   * jiffies counter when it generated that section, so later reads must not advance the time that
+   * is paired with the counter.
    */
   private boolean cpuSectionSeen;
 
@@ -72,8 +73,8 @@ final class TimerListJiffiesReader implements JiffiesReader {
     long after = 0;
     buffer.clear().limit(FIRST_BYTES);
     while (jiffies == null && total < MAX_BYTES && timerListChannel.read(buffer) > 0) {
-      // Record the time of this read before parsing the data, because parsing is slow on an
-      // emulated CPU and would make the recorded time too late.
+      // Take the time that is paired with the jiffies value before parsing the data. Parsing is
+      // slow on an emulated CPU, so a time taken afterwards would be inaccurate.
       long read = System.nanoTime();
       boolean before = cpuSectionSeen;
       total += buffer.position();
@@ -93,9 +94,9 @@ final class TimerListJiffiesReader implements JiffiesReader {
               + total
               + " bytes");
     }
-    // Pair the jiffies value with the time measured after the read, not with the "now at" time in
-    // timer_list. If this thread is descheduled while the kernel formats the file, the kernel
-    // samples the jiffies counter long after the "now at" time.
+    // Pair the jiffies value with the time measured after the read. The "now at" time in timer_list
+    // can be far too early: this thread may be descheduled after the kernel has printed that time
+    // and before it samples the jiffies counter.
     return new Reading(after, count);
   }
 

@@ -11,9 +11,9 @@ import org.slf4j.LoggerFactory;
 /**
  * The version and parameters of the loaded xt_recent kernel module.
  *
- * <p>The kernel keeps at least {@code ip_pkt_list_tot} timestamps per entry, rounded up to a power
- * of two. If that module parameter is not set, the kernel uses the largest {@code --hitcount} of
- * the table's rules, or 32 if no rule has one.
+ * <p>The module parameter {@code ip_pkt_list_tot}, rounded up to a power of two, is the minimum
+ * number of timestamps that an entry can hold. If the parameter is not set, the kernel uses the
+ * largest {@code --hitcount} of the table's rules, or 32 if no rule has one.
  *
  * @param version the module's version; empty for the stock module
  * @param sourceVersion identifies the module's build; empty if unknown

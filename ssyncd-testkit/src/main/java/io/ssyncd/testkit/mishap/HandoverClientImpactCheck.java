@@ -15,9 +15,9 @@ import java.util.stream.Collectors;
  * Tests one way of changing the leader while new clients keep arriving. It checks these rules:
  *
  * <ul>
- *   <li>Every established client keeps its backend.
- *   <li>A new client may change its backend only if it was first served within one second of a VIP
- *       move.
+ *   <li>Every long-lived client keeps its backend.
+ *   <li>A newly arrived client may change its backend only if it was first served within one second
+ *       of a VIP move.
  *   <li>A planned handover moves the VIP exactly once.
  *   <li>After a planned handover, {@code ssyncdctl status} exits with 0 on all members within 10 s
  *       after the former leader is back in service.

@@ -20,7 +20,8 @@ enum HandoverMethod {
   /**
    * Starts the handover.
    *
-   * @param standby the member that requests leadership if the method is {@link #SWITCH}
+   * @param leader the balancer that is to give up leadership
+   * @param standby the balancer that requests leadership; used only by {@link #SWITCH}
    * @return why the command failed; empty if it succeeded
    */
   Optional<String> startHandoverAndReturnError(Balancer leader, Balancer standby)

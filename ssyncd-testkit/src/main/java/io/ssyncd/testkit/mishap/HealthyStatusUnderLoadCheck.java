@@ -10,9 +10,11 @@ import java.util.concurrent.FutureTask;
 
 /**
  * Checks for false alarms: {@code status} must exit with 0 on every member at every poll while
- * Pound gets, by default, 1,000 new sessions per second. The sessions have a TTL of 60 s and Pound
- * deletes expired ones once a minute. The cluster therefore holds at most about 120,000 sessions,
- * far below the default {@code http.max-sessions}.
+ * Pound gets, by default, 1,000 new sessions per second.
+ *
+ * <p>This load does not justify a warning about the session limit. The sessions have a TTL of 60 s
+ * and Pound deletes expired ones once a minute. The cluster therefore holds at most about 120,000
+ * sessions, far below the default {@code http.max-sessions}.
  */
 final class HealthyStatusUnderLoadCheck {
 

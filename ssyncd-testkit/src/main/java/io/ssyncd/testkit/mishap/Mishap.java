@@ -8,8 +8,9 @@ import java.util.function.Consumer;
  * reboot may affect the same balancer between {@code apply} and {@code undo}, so both actions must
  * work in any state.
  *
- * @param lastsUntilUndone whether the cluster stays impaired until the fault is undone; in CI mode
- *     the test then waits for the members to detect the fault
+ * @param lastsUntilUndone true if the cluster stays impaired until the fault is undone, and false
+ *     if it recovers automatically. If true, the test mode {@code ci} waits for the members to
+ *     detect the fault.
  */
 record Mishap(String name, boolean lastsUntilUndone, FaultAction apply, FaultAction undo) {
   /** Injects a fault into the testbed, or undoes one. */

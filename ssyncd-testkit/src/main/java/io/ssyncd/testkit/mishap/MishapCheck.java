@@ -12,15 +12,14 @@ import java.util.concurrent.CompletableFuture;
  *
  * <ul>
  *   <li>If the command exits with 0 on any member five seconds after the faults, clients are
- *       served. Cutting the leader's power then moves no established client to another backend, and
- *       interrupts service for at most 3 s.
+ *       served. Cutting the leader's power then interrupts service for at most 3 s, and every
+ *       client that has had its backend for at least one second keeps it.
  *   <li>The command exits with 0 on every member within 90 s after the faults are undone and the
  *       advice in its warnings is followed.
  * </ul>
  *
- * <p>A client counts as established one second after it reached its backend. These time limits are
- * unreliable on a shared CI host, so CI mode waits for each outcome instead, and counts only
- * clients that had their backend before the faults.
+ * <p>These time limits are unreliable on a shared CI host. The test mode {@code ci} therefore waits
+ * for each outcome instead, and checks only the clients that had their backend before the faults.
  */
 final class MishapCheck {
   static final Duration ESTABLISHED_AFTER = Duration.ofSeconds(1);
@@ -85,8 +84,8 @@ final class MishapCheck {
   }
 
   /**
-   * Waits until every member has detected the faults and reports an unhealthy status, or until the
-   * cluster has recovered from transient faults.
+   * Waits until every member has detected the faults and reports an unhealthy status. If all faults
+   * are transient, also stops waiting once a member is healthy and all clients are served.
    *
    * <p>A timeout does not fail the test. After a timeout, some member still claims to be healthy,
    * and {@link #forceFailoverIfAnyMemberReportsHealthy} tests that claim by forcing a failover.
@@ -100,9 +99,9 @@ final class MishapCheck {
             !scenario.hasPersistentFault()
                 && anyHealthy.holds()
                 && testbed.traffic().probeClientsAndReturnFirstError().isEmpty();
-    // If all faults are transient, first give the cluster time to recover. The failover check that
-    // follows runs only if a member reports a healthy status. Without this wait, a slow host would
-    // skip that check.
+    // If all faults are transient, first give the cluster time to recover. Otherwise all members
+    // could still be unhealthy on a slow host. The test would then skip the failover check, which
+    // runs only if a member reports a healthy status.
     if (scenario.hasPersistentFault() || !Wait.until(SELF_HEALING_LIMIT, recovered)) {
       boolean unused = Wait.until(CONDITION_LIMIT, () -> !anyHealthy.holds() || recovered.holds());
     }
@@ -124,7 +123,8 @@ final class MishapCheck {
    * Verifies that a healthy status can be trusted. If any member reports a healthy cluster, checks
    * that clients are served, powers off the leader, and checks that clients keep their backends.
    *
-   * @return the balancer that was powered off, if any
+   * @return the leader that was powered off; empty if no member was healthy or clients were not
+   *     served
    */
   private Optional<Balancer> forceFailoverIfAnyMemberReportsHealthy(
       MishapTestbed testbed, FaultInjectionRoundReport round)

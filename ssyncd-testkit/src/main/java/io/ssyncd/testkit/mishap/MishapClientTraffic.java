@@ -35,9 +35,9 @@ import org.jspecify.annotations.Nullable;
  * of clients:
  *
  * <ul>
- *   <li>A regular (long-lived) client sends requests continuously.
- *   <li>A new (temporary) client sends one request when it is created, and further requests only in
- *       {@link #probeClientsAndReturnFirstError}.
+ *   <li>A long-lived client ({@link #regularClients}) sends requests continuously.
+ *   <li>A temporary client ({@link #newClients}) sends one request when it is created, and further
+ *       requests only in {@link #probeClientsAndReturnFirstError}.
  * </ul>
  *
  * <p>Only threads inside the clients' network namespace may submit work to the thread pool, because
@@ -47,8 +47,8 @@ final class MishapClientTraffic implements AutoCloseable {
   static final int REGULAR_CLIENTS_PER_KIND = 30;
 
   /**
-   * The interval between background requests to one farm. The farm's long-lived clients take turns,
-   * so only one of them sends a request per interval.
+   * The interval between two requests from the long-lived clients of one farm. The clients take
+   * turns, so only one of them sends a request per interval.
    */
   private static final long PROBE_MILLIS = 100;
 
@@ -57,9 +57,9 @@ final class MishapClientTraffic implements AutoCloseable {
   private static final int PARALLEL_REQUESTS = 6;
 
   /**
-   * The maximum number of new clients of the xt_recent farm. The clients are spread randomly over
-   * four xt_recent tables, one for each backend. This limit keeps each table below the kernel's
-   * default capacity of 100 entries.
+   * The maximum number of temporary clients of the xt_recent farm. The clients are spread randomly
+   * over four xt_recent tables, one for each backend. This limit keeps each table below the
+   * kernel's default capacity of 100 entries.
    */
   private static final int MAX_NEW_RECENT_CLIENTS = 180;
 
@@ -84,8 +84,8 @@ final class MishapClientTraffic implements AutoCloseable {
     final boolean regular;
 
     /**
-     * Held during each of this client's requests, so that responses are recorded in order. Guards
-     * the client's backend and the time of its assignment.
+     * Guards {@link #backend} and {@link #assignedAt}. The lock is held during each of this
+     * client's requests, so that the responses are recorded in order.
      */
     final ReentrantLock lock = new ReentrantLock();
 
@@ -160,8 +160,8 @@ final class MishapClientTraffic implements AutoCloseable {
   }
 
   /**
-   * Starts creating new clients at this rate for each farm. The xt_recent farm gets fewer clients,
-   * because its tables hold only 100 entries.
+   * Starts creating temporary clients at the given rate for each farm. The xt_recent farm gets
+   * fewer clients, because its tables hold only 100 entries.
    */
   void startCreatingTemporaryClients(int clientsPerSecond)
       throws IOException, InterruptedException {
@@ -211,8 +211,8 @@ final class MishapClientTraffic implements AutoCloseable {
   }
 
   /**
-   * Sends one request for every long-lived client and for every new client that has been served
-   * before. A failed request is retried once.
+   * Sends one request for every long-lived client and for every temporary client that has been
+   * served before. A failed request is retried once.
    *
    * @return the first failure message; empty if all clients were served
    */
@@ -294,9 +294,8 @@ final class MishapClientTraffic implements AutoCloseable {
   }
 
   /**
-   * Returns the recorded cases in which a client was sent to a different backend. For each client,
-   * only the first case that matches the filter is returned. {@link
-   * #discardTemporaryClientsAndReturnAddresses} clears the recorded cases.
+   * Returns each client's first backend change that matches the filter. Only the changes since the
+   * last call of {@link #discardTemporaryClientsAndReturnAddresses} are considered.
    */
   List<BackendChange> findBackendChanges(Predicate<BackendChange> filter) {
     Set<String> seen = new HashSet<>();

@@ -57,8 +57,8 @@ final class MishapFarms {
   private MishapFarms() {}
 
   /**
-   * Returns the IP address of the client with this number. Addresses repeat after four million
-   * clients, long after the earlier session has expired.
+   * Returns the IP address of the client with this number. An address is reused after four million
+   * clients. The session of its previous client has long expired by then.
    */
   static String clientAddress(int number) {
     return "10.%d.%d.%d".formatted(64 + number / 62_500 % 64, number / 250 % 250, 1 + number % 250);
@@ -75,7 +75,7 @@ final class MishapFarms {
   static Farm poundFarm(List<String> backendAddresses) {
     List<Farm.Backend> backends =
         backendAddresses.stream().map(address -> Farm.Backend.of(address, BACKEND_PORT)).toList();
-    // Give the load-generation service only one backend, so that Pound reuses its backend
+    // Give the service for bulk load only one backend, so that Pound reuses its backend
     // connections. With several backends, Pound would open a connection per request, which costs
     // the test machine a third of a CPU core.
     List<Farm.Backend> bulk =

@@ -17,8 +17,10 @@ import org.jspecify.annotations.Nullable;
  * The command-line options of the fault injection test; {@code scripts/mishap-drill} documents
  * them.
  *
- * @param sessionsPerSecond new sessions per second in the false alarm check (mode {@code quiet})
- * @param selectedTests the scenarios or handovers to run; empty for all
+ * @param sessionsPerSecond new sessions per second in the mode {@code quiet}, which checks that
+ *     load alone causes no unhealthy status
+ * @param selectedTests the fault scenarios or handover methods given with {@code --only}; empty for
+ *     all
  * @param distribution the directory of the distribution to test; null for this build
  */
 record Options(
@@ -47,8 +49,8 @@ record Options(
   enum SessionWriteCpuCost {
     /**
      * The simulator spends as much CPU time on each session that ssyncd writes as the real Pound
-     * 2.8a.15 does. Such writes are slow in the real Pound, because it copies its entire receive
-     * buffer for each session.
+     * 2.8a.15 does. The real Pound is slow, because it copies its entire receive buffer for each
+     * session.
      */
     POUND,
     NONE

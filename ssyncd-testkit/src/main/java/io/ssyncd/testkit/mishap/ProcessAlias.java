@@ -23,7 +23,7 @@ final class ProcessAlias {
 
   /**
    * The unique name of the idle process that keepalived tracks in place of the ssyncd daemon. The
-   * kernel limits a process name to 15 characters.
+   * name is short, because the kernel limits a process name to 15 characters.
    */
   private final String name = "d" + ProcessHandle.current().pid() + "-" + NUMBERS.incrementAndGet();
 

@@ -49,8 +49,8 @@ record Scenario(List<Step> steps) {
           new Step(
               MishapCatalog.ALL.get(random.nextInt(MishapCatalog.ALL.size())),
               pickRandomBalancerIndex(random));
-      // Never inject the same fault twice in a round. For example, the fault that erases a data
-      // directory could hit two of the three members, which Raft does not tolerate.
+      // Never inject the same fault twice in a round. For example, erasing the data directories of
+      // two of the three members could lose committed log entries.
       boolean pair =
           random.nextDouble() < SHARE_OF_PAIRS && !second.mishap().equals(first.mishap());
       scenarios.add(new Scenario(pair ? List.of(first, second) : List.of(first)));

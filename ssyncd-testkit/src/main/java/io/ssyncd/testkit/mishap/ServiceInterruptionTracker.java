@@ -4,7 +4,10 @@ import java.time.Duration;
 import java.util.EnumMap;
 import java.util.Map;
 
-/** Measures the longest time in which one of the farms served no client. Thread-safe. */
+/**
+ * Measures the longest service interruption, which is the longest time between two successful
+ * requests to the same farm. Thread-safe.
+ */
 final class ServiceInterruptionTracker {
   private final Map<FarmKind, Long> lastServed = new EnumMap<>(FarmKind.class);
   private long longestNanos;

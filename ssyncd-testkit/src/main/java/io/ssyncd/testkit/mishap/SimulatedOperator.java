@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class SimulatedOperator {
   /**
-   * How long all members must stay healthy to count as recovered. A status read right after a fault
-   * was undone can be stale.
+   * How long all members must stay healthy to count as recovered. One healthy status is not enough,
+   * because a status can be stale right after a fault was undone.
    */
   private static final Duration MIN_HEALTHY_DURATION = Duration.ofSeconds(1);
 
@@ -50,7 +50,10 @@ final class SimulatedOperator {
   private final Map<String, Long> warnedSince = new HashMap<>();
   private final List<String> actions = new ArrayList<>();
 
-  /** The warning texts by code, from the last poll in which a member was unhealthy. */
+  /**
+   * The warning texts by code, from the last poll in which a member was unhealthy. They are kept
+   * for the report of a slow recovery.
+   */
   private final Map<String, String> lastWarnings = new TreeMap<>();
 
   private @Nullable Long healthySince;

@@ -112,8 +112,9 @@ final class SimulatedProxy implements Proxy {
       Path config = Path.of(args[0]);
       Farm farm = PoundCfgReader.read(config);
       PoundSimulator.SimulatorOptions defaults = PoundSimulator.SimulatorOptions.DEFAULT;
-      // Give each simulator its own random seed. With equal seeds, two simulators could assign a
-      // lost session its old backend and hide the loss.
+      // Give each simulator its own random seed for choosing backends. With equal seeds, a client
+      // whose session was lost in a failover could get the same backend again, and the test would
+      // miss the loss.
       long seed = ProcessHandle.current().pid();
       PoundSimulator pound =
           PoundSimulator.start(

@@ -72,8 +72,8 @@ final class DatasetWorkload implements Workload {
                   .findValuesAsText("name"))
           .as("catalogue on %s", member.name())
           .containsExactlyElementsOf(generations.keySet());
-      // Each member must have the newest dataset snapshot on disk, but may lack older ones. A
-      // member never receives the older snapshots that were taken while it was down.
+      // Each member must have the newest dataset snapshot on disk. It may lack earlier snapshots,
+      // because a member that was down receives only the newest of those that it missed.
       assertThat(testbed.listFilesOfDatasetSnapshots(member, generations.keySet()))
           .as("generations on the disk of %s", member.name())
           .containsKey(newest)

@@ -66,8 +66,8 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   /**
-   * Creates balancers with all features and with the state that {@link #moveDataOfAllMembersTo}
-   * wrote. Starts no daemon and no Pound.
+   * Creates a testbed from the state that {@link #moveDataOfAllMembersTo} saved, with every {@link
+   * OptionalReplicationFeature} enabled. Starts no daemon and no Pound.
    *
    * @param savedStateDirectory the directory with the saved state, whose contents are moved into
    *     the testbed

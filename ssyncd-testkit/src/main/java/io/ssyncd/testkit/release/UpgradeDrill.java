@@ -34,9 +34,9 @@ import java.util.Set;
  */
 public final class UpgradeDrill implements AutoCloseable {
   /**
-   * The number of new clients per second. The rate is low because each step of the upgrade test
-   * lists all sessions. On a slow machine, the test runs longer and would accumulate too many
-   * sessions.
+   * The number of new clients per second. The rate is low, because each step of the upgrade test
+   * lists all sessions. At a higher rate, a long run on a slow machine would accumulate too many
+   * sessions to list.
    */
   private static final int CLIENTS_PER_SECOND = 10;
 
@@ -88,8 +88,8 @@ public final class UpgradeDrill implements AutoCloseable {
     }
     UnpackedDistribution old = UnpackedDistribution.fromDirectory(Path.of(args[0]));
     UnpackedDistribution next = UnpackedDistribution.fromDirectory(Path.of(args[1]));
-    // Point the test kit at the old release, so that the old release's ssyncd program generates the
-    // cluster's TLS certificates.
+    // Make the old release the test kit's default distribution, so that the cluster starts with TLS
+    // certificates that the old release generated.
     System.setProperty(UnpackedDistribution.PROPERTY, old.home().toString());
     Path directory = Files.createTempDirectory("upgrade");
     try {
@@ -149,8 +149,9 @@ public final class UpgradeDrill implements AutoCloseable {
     DaemonMember leader = cluster.awaitLeader();
     transferLeadershipAndVerifyReplication(leader);
     leader.runCtl("snapshot", "save", snapshotFile.toString()).assertSuccess();
-    // Sessions created from now on must have a later timestamp than the saved snapshot. Pound's
-    // timestamps are in whole seconds, so wait for the next second.
+    // Restoring the saved file later keeps only the sessions that are in it or are newer than it.
+    // Pound's timestamps are in whole seconds, so wait for the next second before creating more
+    // sessions.
     long savedSecond = Instant.now().getEpochSecond();
     cluster.awaitThat("the next second", () -> Instant.now().getEpochSecond() > savedSecond);
 
@@ -213,8 +214,8 @@ public final class UpgradeDrill implements AutoCloseable {
     // Change the file set only after the clients have stopped. File replication yields the CPU to
     // session traffic, and would be very slow on a busy machine.
     fileSet.ifPresent(workload -> workload.applyChangeAndAwaitCommit(leader, round));
-    // Copy the committed session keys before waiting for the members to converge. A later copy
-    // could include a session that has not reached the followers yet, which would wrongly count as
+    // Choose the session keys to check before waiting for the members to converge. A session that
+    // commits after that wait may not have reached the followers yet, and would wrongly count as
     // lost.
     Set<String> acknowledged = sessions.sessionKeys();
     cluster.awaitSameReplicatedStateOnRunningMembers();
@@ -239,7 +240,8 @@ public final class UpgradeDrill implements AutoCloseable {
   /**
    * Restores two backups that the old release wrote: the file from {@code ssyncdctl snapshot save}
    * and the first version of the file set. Then verifies that all test records still exist, because
-   * the restore must keep records that were created or refreshed after the file was saved.
+   * {@code ssyncdctl snapshot restore} must keep the records that were created or refreshed after
+   * the file was saved.
    */
   private void restoreBackupsFromOldRelease(Path snapshotFile) {
     cluster

@@ -21,9 +21,15 @@ import java.util.Set;
  * Runs a release's daemons and records what they store, for {@code scripts/record-baseline}.
  *
  * <p>Every kind of state changes both before and after a Raft snapshot, so a later release must
- * read the state from both the snapshot and log entries. The output is {@code stored.tgz}, with the
- * members' files and a file from {@code ssyncdctl snapshot save}, and {@code expected.json}, with
- * the contents that the release reported.
+ * read the state from both the Raft snapshot and log entries.
+ *
+ * <p>The output is two files:
+ *
+ * <ul>
+ *   <li>{@code stored.tgz} holds the members' files and a backup from {@code ssyncdctl snapshot
+ *       save}.
+ *   <li>{@code expected.json} holds the contents that the release reported.
+ * </ul>
  */
 public final class UpgradeTestDataRecorder {
   private static final ObjectMapper JSON = new ObjectMapper();

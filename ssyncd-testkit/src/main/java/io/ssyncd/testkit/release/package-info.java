@@ -3,8 +3,9 @@
  * data that a release stores. Both drive real daemons through their documented interfaces only.
  * Start with {@link UpgradeDrill}.
  *
- * <p>The baselines are in each module's {@code src/test/resources/released/VERSION}. Without root,
- * {@code ReleasedClusterTest} is skipped. To record the baseline of a release:
+ * <p>The data recorded from a release is called its baseline, and is in each module's {@code
+ * src/test/resources/released/VERSION}. Without root, {@code ReleasedClusterTest} is skipped. To
+ * record the baseline of a release:
  *
  * <ol>
  *   <li>Add the version and its commit to {@code scripts/build-release}, and make that version the
@@ -15,7 +16,7 @@
  *       UpgradeTestDataRecorder} and {@code WireSamples}.
  *   <li>As root, run {@code scripts/record-baseline VERSION}. The script builds the release and
  *       records the baseline with that build.
- *   <li>Add the version to {@code EarlierReleases.recorded()} and {@code
+ *   <li>Add the version to {@link EarlierReleases#releasesWithBaselineData} and {@code
  *       ReleasedBytesTest.releases()}. {@code ReleasedSettingsTest} then lists any key that the
  *       files of step 2 lack.
  * </ol>

@@ -25,8 +25,8 @@ public final class ConfiguredRecordKinds {
   }
 
   /**
-   * Returns the factory whose objects read and write this kind of record in the local Pound or
-   * kernel. Returns null if the kind is not configured.
+   * Returns the endpoint factory of a record kind, or null if the kind is not configured. An
+   * endpoint reads and writes records in the local Pound or kernel.
    */
   public @Nullable EndpointFactory endpointFactoryFor(Kind kind) {
     return all.get(kind);

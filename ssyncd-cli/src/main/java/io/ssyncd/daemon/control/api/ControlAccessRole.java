@@ -13,17 +13,18 @@ import java.util.Set;
  */
 public enum ControlAccessRole {
   /**
-   * The role of the Unix group in {@code control.viewers}, which may run only read-only commands.
+   * May run only read-only commands. The Unix group named in the setting {@code control.viewers}
+   * has this role.
    */
   VIEWERS,
   /**
-   * The role of the Unix group in {@code control.group}, which may run all commands but may not see
-   * secret session keys.
+   * May run all commands, but may not see secret session keys. The Unix group named in the setting
+   * {@code control.group} has this role.
    */
   GROUP,
   /**
-   * The role of root, the daemon's user and the Unix group in {@code control.secrets}, which may
-   * run all commands and see secret session keys.
+   * May run all commands and see secret session keys. Root, the daemon's user and the Unix group
+   * named in the setting {@code control.secrets} have this role.
    */
   SECRETS;
 

@@ -110,7 +110,11 @@ public final class SecretRedactor {
     return redactKey(record.key(), json.recordToJson(record));
   }
 
-  /** Returns the record's location and key as JSON, with a hidden session key replaced by null. */
+  /**
+   * Returns the JSON fields that identify a record: its kind, its farm, table or map, its Pound
+   * service if any, and its key. A secret session key is replaced by null unless the request
+   * reveals secrets.
+   */
   public ObjectNode keyToJson(SessionKey key) {
     return redactKey(key, json.keyToJson(key));
   }
@@ -149,16 +153,16 @@ public final class SecretRedactor {
   }
 
   /**
-   * Returns whether this session matches a search. A secret session key never matches for a client
-   * that may not see it. In that case, the skip is remembered for {@link
-   * #wereSecretKeysExcludedFromSearch}.
+   * Returns whether a session matches a search. A secret session key never matches for a client
+   * that may not see it. Once such a key has been passed to this method, {@link
+   * #wereSecretKeysExcludedFromSearch} returns true.
    *
    * @param searchTextEqualsKey whether the search text equals the session key
    */
   public boolean matchesSearchUnlessKeyIsForbidden(SessionKey key, boolean searchTextEqualsKey) {
     // Set "skipped" for any key that the client may not see, whether or not the key matches. The
-    // flag adds a "secret keys were skipped" notice to the response. If only matching keys set the
-    // flag, the notice would confirm a correct guess.
+    // response tells the client whether "skipped" is set. If only a matching key set it, a client
+    // could confirm a guessed key.
     if ((searchTextEqualsKey || !skipped) && isKeyForbiddenToClient(key)) {
       skipped = true;
       return false;
@@ -171,7 +175,10 @@ public final class SecretRedactor {
     return skipped;
   }
 
-  /** Adds {@code secretsSkipped} to the response if a search skipped secret keys. */
+  /**
+   * Sets the JSON field "secretsSkipped" in the response if a search skipped secret keys that the
+   * client may not see.
+   */
   public ObjectNode addFlagIfSearchSkippedSecretKeys(ObjectNode response) {
     return skipped ? response.put("secretsSkipped", true) : response;
   }

@@ -99,8 +99,8 @@ final class PlannedHandover {
   }
 
   /**
-   * Sends a progress step to the client. An unchanged step is repeated every second, so that a
-   * failed write reveals a disconnected client.
+   * Sends the handover's current step to the client. An unchanged step is sent again every second,
+   * because a failed write is how the daemon notices that the client has disconnected.
    */
   private void reportProgress(String step, ControlResponse reply) throws IOException {
     if (!step.equals(lastStep)

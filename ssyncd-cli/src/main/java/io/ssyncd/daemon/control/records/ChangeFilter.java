@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * @param kind the record kind, such as http
  * @param scope the name of a farm, table or map
  * @param searchTerm a session key or client address
- * @param operations any of put, delete, clear and restored
+ * @param operations the types of change to send: "put", "delete", "clear" or "restored" (a snapshot
+ *     replaced the replicated state)
  */
 record ChangeFilter(
     Optional<Kind> kind,

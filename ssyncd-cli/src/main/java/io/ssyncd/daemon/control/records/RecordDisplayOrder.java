@@ -43,9 +43,8 @@ final class RecordDisplayOrder {
    *
    * @param secretKeyAlias the alias that is shown in place of a secret session key, or null if the
    *     key itself is shown
-   * @param key the record's key, converted to identify the Pound service as the local pound.cfg
-   *     does. Without the conversion, keys that identify a service by name would sort apart from
-   *     keys that identify the same service by position.
+   * @param key the record's key, normalized with the local pound.cfg. A key can refer to its Pound
+   *     service by name or by position, and normalizing makes both forms sort together.
    */
   private record SortableRecord(
       @Nullable String secretKeyAlias, SessionKey key, SessionRecord record)

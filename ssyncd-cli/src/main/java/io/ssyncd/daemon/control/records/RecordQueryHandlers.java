@@ -82,8 +82,9 @@ public final class RecordQueryHandlers {
   /**
    * Returns the session count of each Pound service, in the order of {@code ssyncdctl show}.
    *
-   * @param sessionCountsBySampleSession one entry for each group of sessions that share a service.
-   *     The key is one session of the group, and the value is the number of sessions in the group.
+   * @param sessionCountsBySampleSession the subtotals to add up. Each subtotal counts sessions of
+   *     one service. Its map key is one of the counted sessions, and serves to identify the
+   *     service.
    */
   static List<ObjectNode> sumSessionCountsPerPoundService(
       Map<SessionRecord, Integer> sessionCountsBySampleSession, RecordJsonConverter converter) {

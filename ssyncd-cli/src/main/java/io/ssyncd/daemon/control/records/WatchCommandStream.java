@@ -127,8 +127,9 @@ final class WatchCommandStream implements TableListener {
   }
 
   /**
-   * Sends changes to the {@code ssyncdctl watch} client until the client disconnects or falls too
-   * far behind, or until the daemon needs the connection slot for a newer client.
+   * Sends changes to the {@code ssyncdctl watch} client. The stream ends when the client
+   * disconnects or falls too far behind. It also ends when the control socket is at its connection
+   * limit and evicts this client for a newer one.
    *
    * @param lastAppliedIndex the index of the last log entry applied before the stream starts
    * @throws IOException if the client has disconnected

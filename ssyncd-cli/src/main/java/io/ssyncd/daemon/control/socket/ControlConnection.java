@@ -235,8 +235,11 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
   }
 
   /**
-   * Returns whether the client has taken too long to send its request, or has stalled for too long
-   * afterwards.
+   * Returns whether the current read or write has waited too long for the client.
+   *
+   * @param requestTimeout the limit while the request is being read, and after the connection has
+   *     been evicted for a newer client
+   * @param stallTimeout the limit at all other times
    */
   boolean hasTimedOut(Duration requestTimeout, Duration stallTimeout) {
     Duration limit = readingRequest || evicted ? requestTimeout : stallTimeout;

@@ -109,10 +109,11 @@ public final class ControlSocket implements AutoCloseable {
   }
 
   /**
-   * Opens an additional control socket. Users in the given Unix group may connect to it with the
-   * access level {@code role}.
+   * Opens an additional control socket for one Unix group.
    *
+   * @param role the access level that the socket grants
    * @param control the path of the main control socket, from which this socket's path is derived
+   * @param group the Unix group whose users may connect
    */
   ControlSocket(
       ControlAccessRole role, Path control, String group, ControlRequestDispatcher requests)

@@ -157,8 +157,8 @@ final class ControlSocketFile {
       return;
     }
     if (!Files.getOwner(directory).equals(Files.getOwner(Path.of("/proc/self")))) {
-      // The daemon does not own the socket's directory, so leave the directory's permissions
-      // unchanged. If the socket's Unix group cannot enter the directory, warnIfGroupCannotReach
+      // The daemon does not own the socket's directory, so leave its permissions unchanged. If the
+      // socket's Unix group cannot enter the directory, warnIfGroupCannotEnterParentDirectories
       // logs a warning later.
       return;
     }

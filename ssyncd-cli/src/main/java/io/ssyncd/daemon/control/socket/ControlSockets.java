@@ -57,9 +57,8 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
       try {
         ControlSocketFile.deleteStaleSocketFile(role.socketPath(mainSocketPath));
       } catch (IOException e) {
-        // A stale socket file from an earlier configuration could not be deleted. Only log the
-        // error, because this optional socket is no longer configured and the daemon does not need
-        // its path.
+        // This optional socket is no longer configured, but a file left at its path could not be
+        // deleted. Only log the error, because the daemon does not need the path.
         log.warn("{}", e.getMessage());
       }
     }

@@ -42,7 +42,8 @@ final class BackendSessionCounter {
   /**
    * Creates the counter.
    *
-   * @param json supplies an up-to-date record formatter for each request
+   * @param table supplies the current replicated state
+   * @param json supplies an up-to-date converter from records to JSON for each request
    */
   BackendSessionCounter(Supplier<TableView> table, Supplier<RecordJsonConverter> json) {
     this.table = table;
@@ -57,7 +58,10 @@ final class BackendSessionCounter {
    */
   record SessionCountsPerBackend(List<ObjectNode> rows, long omittedRowCount) {}
 
-  /** The key by which sessions are grouped: their farm or map, service and backend. */
+  /**
+   * Identifies one backend by its farm or map, its service and its own fields. Sessions are counted
+   * per key.
+   */
   private record BackendKey(Scope scope, Fields serviceFields, Fields backendFields) {}
 
   /** The number of sessions of one backend, with one sample session that identifies the backend. */
@@ -90,8 +94,8 @@ final class BackendSessionCounter {
       for (SessionRecord record : table.records(scope)) {
         Fields target = converter.backendFieldsFromReplicatedRecord(record);
         if (target.isEmpty()) {
-          // Records of this kind, such as xt_recent entries, have no backend. All records of one
-          // table have the same kind, so skip the rest of the table.
+          // Some record kinds, such as xt_recent entries, have no backend. If one record has none,
+          // neither do the others in its table, so skip the rest of the table.
           break;
         }
         counts.computeIfAbsent(

@@ -61,8 +61,8 @@ public final class StatusHandlers {
 
   private void replyWhetherMasterOrBackup(ControlResponse reply) throws IOException {
     NodeStatus status = node.status();
-    // Report "master" only for a leader that is not a witness. A witness is a member that only
-    // votes; if it wins an election, it just passes leadership on to a load balancer.
+    // Report "master" only for a leader that is not a witness. A witness only votes and serves no
+    // clients. If it wins an election, it hands leadership over to a balancer.
     boolean master =
         status.role().equals("leader")
             && status.members().stream()

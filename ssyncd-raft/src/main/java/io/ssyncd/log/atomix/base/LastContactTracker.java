@@ -50,12 +50,12 @@ public final class LastContactTracker {
   }
 
   /**
-   * Records the commit index that the leader of a term has reported.
+   * Records the commit index that the leader of a term has reported. A higher index counts as a new
+   * commit, which shows that the leader has a quorum.
    *
-   * <p>The first report in a term normally does not count as a new commit, because the leader may
-   * have inherited that index from an earlier term. It does count if {@code
-   * leaderCommittedInOwnTerm} is true. A reconnected member can then report a quorum without
-   * waiting for another commit.
+   * <p>The first report in a term is an exception, because the leader may have inherited that index
+   * from an earlier term. It counts only if {@code leaderCommittedInOwnTerm} is true. That flag
+   * lets a reconnected member report a quorum without waiting for another commit.
    *
    * @param leaderCommittedInOwnTerm whether the leader is known to have committed an entry in its
    *     own term

@@ -9,15 +9,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LinkDirectionProbeTracker {
   /**
-   * After a successful probe from one member to another, that direction of the network link counts
-   * as working for this long.
+   * How long one direction of a link counts as working after a successful probe in that direction.
    */
   private static final long RECENT_NANOS = Duration.ofMillis(1500).toNanos();
 
   /**
-   * How long probes must succeed in only one direction before the link is reported as one-way. The
-   * delay avoids false reports after a partition heals, when reconnecting can take two attempts of
-   * one second each.
+   * How long probes must succeed in only one direction before the link is reported as one-way.
+   * After a partition heals, one direction may need two connection attempts of one second each to
+   * recover. The delay prevents a false report during that time.
    */
   private static final long ONE_WAY_NANOS = Duration.ofMillis(2500).toNanos();
 
@@ -43,8 +42,9 @@ public final class LinkDirectionProbeTracker {
   }
 
   /**
-   * Returns whether the link has been one-way for at least {@link #ONE_WAY_NANOS}: the probes in
-   * this history succeed, and the probes in the {@code opposite} direction fail.
+   * Returns whether the link has been one-way for at least {@link #ONE_WAY_NANOS}. During that
+   * time, probes must have succeeded in this tracker's direction and failed in the {@code opposite}
+   * direction.
    */
   public boolean isOnlyWorkingDirection(LinkDirectionProbeTracker opposite, long now) {
     return hasRecentSuccessfulProbe(now)

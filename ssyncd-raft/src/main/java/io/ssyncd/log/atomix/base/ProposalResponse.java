@@ -18,7 +18,8 @@ public sealed interface ProposalResponse {
    * server is not ready.
    *
    * @param reason a description for log messages
-   * @param mayBeAppended whether the request may nevertheless have been appended to a log
+   * @param mayBeAppended whether a leader may have appended the request to its Raft log despite the
+   *     failure
    */
   record Retryable(String reason, boolean mayBeAppended) implements ProposalResponse {
     /**

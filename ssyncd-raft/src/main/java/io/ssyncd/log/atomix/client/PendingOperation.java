@@ -16,8 +16,8 @@ public final class PendingOperation {
   final byte[] payload;
 
   /**
-   * Whether the operation goes to the front of the queue, because its order relative to queued
-   * proposals does not matter.
+   * Whether the operation goes to the front of the queue. This is allowed only for an operation
+   * that may overtake queued proposals, such as a read barrier.
    */
   final boolean urgent;
 

@@ -332,9 +332,9 @@ public final class ProposalPipeline {
   }
 
   /**
-   * Fails the current operation. If the operation was already sent, this method also schedules the
-   * Raft client session to be closed. Otherwise the failed operation could still be applied after
-   * later operations.
+   * Fails the current operation. An operation that was already sent could still be applied, even
+   * after later operations. To prevent that reordering, this method then also schedules the Raft
+   * client session to be closed.
    */
   private void failCurrentOperation(PendingOperation operation, String reason) {
     current = null;

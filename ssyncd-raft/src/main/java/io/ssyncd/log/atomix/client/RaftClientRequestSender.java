@@ -63,8 +63,9 @@ public final class RaftClientRequestSender {
   }
 
   /**
-   * Keeps a Raft client session alive. The request also tells the leader the next command sequence
-   * number, and releases the cached results of earlier commands.
+   * Keeps a Raft client session alive. The request carries the sequence number of the last
+   * completed command. From that number, the leader learns which command to expect next, and which
+   * cached command results it can discard.
    *
    * @param lastCompletedSequenceNumber the sequence number of the last completed command
    */

@@ -25,8 +25,8 @@ final class BoundedKryoInput extends Input {
   private static final int MAX_NESTING_DEPTH = 32;
 
   /**
-   * The serializers that write an element count first, as a variable-length integer. Kryo encodes
-   * arrays the same way.
+   * The serializers whose encoding starts with the element count as a variable-length integer.
+   * Kryo's encoding of arrays also starts with such a count.
    */
   private static final Set<Class<?>> VARINT_LENGTH_SERIALIZERS =
       Set.of(CollectionSerializer.class, MapSerializer.class, ArraysAsListSerializer.class);
@@ -111,9 +111,9 @@ final class BoundedKryoInput extends Input {
     // means that a length is present, and bit 0x40 that the length continues in further bytes.
     if (position < limit && (buffer[position] & 0xc0) == 0xc0) {
       int start = position++;
-      // Check that the declared length fits into the message. Kryo stores the character count plus
-      // one. The low six bits are in the first byte and are ignored here; the higher bits are in
-      // the varint that follows.
+      // Check that the string's declared length fits into the message. Kryo stores the character
+      // count plus one, with the low six bits in the first byte and the other bits in the following
+      // varint. This check ignores the low six bits, so it uses a lower bound of the length.
       requireDeclaredLengthFitsMessage(((long) readVarInt(true) << 6) - 1);
       position = start;
     }

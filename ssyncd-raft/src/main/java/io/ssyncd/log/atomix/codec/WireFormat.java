@@ -8,9 +8,12 @@ import io.atomix.utils.serializer.Namespace;
 import io.atomix.utils.serializer.Serializer;
 
 /**
- * Serialises Raft messages. Atomix does not register the leadership transfer request and response,
- * which makes every transfer fail, so this class adds them. Their type IDs are part of the protocol
- * between releases. Incoming messages are untrusted, see {@link BoundedKryoInput}.
+ * Serialises Raft messages with Kryo. Incoming messages are untrusted, see {@link
+ * BoundedKryoInput}.
+ *
+ * <p>This class also registers the leadership transfer request and response with Kryo. Atomix omits
+ * them, so every transfer would otherwise fail. Their type IDs must not change, because members
+ * with different releases exchange them.
  */
 public final class WireFormat implements Serializer {
   private static final int FIRST_OWN_ID = 1000;

@@ -50,8 +50,8 @@ public final class AcknowledgedIndexFile implements AutoCloseable {
 
   /**
    * Returns the term of the last acknowledged log entry, or 0 if no entry was acknowledged. A log
-   * truncation lowers {@link #index} but not this term, so the term may then belong to a removed
-   * entry.
+   * truncation lowers {@link #acknowledgedIndex} but leaves the term unchanged. The term may
+   * therefore be that of an entry that is no longer in the log.
    */
   public synchronized long acknowledgedTerm() {
     return term;
@@ -68,9 +68,10 @@ public final class AcknowledgedIndexFile implements AutoCloseable {
   }
 
   /**
-   * Records a higher acknowledged index.
+   * Raises the acknowledged index to {@code toIndex}. Never lowers it.
    *
-   * @param isLogSynced whether the log is synced up to that index, in which case this file is
+   * @param toTerm the term to store with the index
+   * @param isLogSynced whether the log is synced to disk up to {@code toIndex}; if so, this file is
    *     synced too
    */
   public synchronized void raiseAcknowledgedIndex(long toTerm, long toIndex, boolean isLogSynced)

@@ -34,8 +34,8 @@ public record FreeSpace(Path directory, long minFreeBytes) {
   /** Queries the free space. The call may be slow on a network file system. */
   public Measurement measure() throws IOException {
     // Use File.getUsableSpace, because FileStore needs the mount point in /proc/mounts and
-    // therefore fails in a chroot. getUsableSpace also returns 0 on errors, so check whether a
-    // result of 0 means that the directory is missing.
+    // therefore fails in a chroot. getUsableSpace returns 0 both for a full disk and on errors.
+    // After a 0, check that the directory exists.
     long bytes = directory.toFile().getUsableSpace();
     if (bytes == 0 && !Files.isDirectory(directory)) {
       throw new NotDirectoryException(directory.toString());

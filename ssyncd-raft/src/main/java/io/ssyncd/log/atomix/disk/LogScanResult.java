@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
  * @param firstIndex the index of the first entry, or of the next entry if the log is empty
  * @param lastIndex the index of the last valid entry, or {@code firstIndex - 1} if there is none
  * @param damage a description of the corruption with the file name, or null if the log is intact
- * @param segmentsAfterDamage the unusable segments, which are unreadable or follow the corruption
- * @param obsoleteSegments the segments before a gap that the snapshot covers, left by a power
- *     failure during compaction
+ * @param segmentsAfterDamage the segments that are unreadable or follow the corruption
+ * @param obsoleteSegments old segments that a power failure during compaction left behind. A gap
+ *     separates them from the rest of the log, and the snapshot covers the missing entries
  */
 record LogScanResult(
     long firstIndex,

@@ -52,7 +52,8 @@ public final class SegmentPreallocator implements AutoCloseable {
   private long zeroedTo;
 
   /**
-   * Creates an instance that is usable only after {@link #zeroStaleBytesAfterLogEndIfAny}.
+   * Creates a preallocator without accessing the disk. Call {@link #zeroStaleBytesAfterLogEndIfAny}
+   * first, because that method opens the newest segment.
    *
    * @param prefix the prefix of the segment file names, which have the form {@code
    *     prefix-NUMBER.log}
@@ -84,9 +85,9 @@ public final class SegmentPreallocator implements AutoCloseable {
    * Returns the end offset of the last block with non-zero bytes, or {@code startOffset} if the
    * rest of the file is zero.
    *
-   * <p>The file is read backwards, because reading forwards would trigger kernel read-ahead.
-   * Read-ahead caches the file in large units. After a small append, each sync would then have to
-   * write an entire unit to disk.
+   * <p>The file is read backwards to avoid kernel read-ahead, which would slow down later syncs.
+   * Read-ahead loads the file into the page cache in large units. A sync writes an entire unit to
+   * disk, even if an append changed only a few bytes of it.
    */
   private long findEndOfLastNonZeroBlock(Path file, long startOffset) throws IOException {
     ByteBuffer read = ByteBuffer.allocateDirect(READ_BYTES);
@@ -119,8 +120,7 @@ public final class SegmentPreallocator implements AutoCloseable {
     position = endOffset;
     zeroedTo = endOffset;
     // Sync the directory now, so that the segment file survives a power failure. The regular log
-    // sync cannot be relied on for this: it skips the directory if a new segment reuses the name of
-    // a deleted one.
+    // sync would skip the directory if this segment reuses the name of a deleted one.
     SegmentFiles.syncDirectory(directory);
   }
 

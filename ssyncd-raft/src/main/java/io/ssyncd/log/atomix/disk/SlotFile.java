@@ -103,8 +103,8 @@ public final class SlotFile implements AutoCloseable {
     Slot second = readSlot(channel, SLOT_BYTES);
     if (first == null || second == null) {
       Slot validSlot = first == null ? second : first;
-      // Warn about the invalid slot unless the file is new. In a new file (sequence number 1), the
-      // second slot has never been written.
+      // One slot is invalid. That is normal in a new file (sequence number 1), whose second slot
+      // has never been written. Otherwise, warn about it.
       if (validSlot != null && validSlot.sequence != 1) {
         log.warn(
             "The file {} holds two copies of this member's Raft vote or last acknowledged log"

@@ -38,9 +38,11 @@ public record VoteAndAckFiles(VoteLedger votes, AcknowledgedIndexFile acks)
   }
 
   /**
-   * Throws if the vote file or acknowledgement file with this name is missing although log segments
-   * exist. Both files are created before the first segment, so a missing file means that data was
-   * lost.
+   * Throws if the named file is missing although log segments exist. The vote file and the
+   * acknowledgement file are both created before the first segment, so a missing file means that
+   * data was lost.
+   *
+   * @param name the name of the vote file or the acknowledgement file
    */
   private static void requireVoteOrAckFileIfLogExists(Path directory, String name)
       throws LogRefusedException {

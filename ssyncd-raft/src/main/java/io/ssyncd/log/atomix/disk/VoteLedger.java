@@ -8,11 +8,13 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stores this member's last vote and its term. This enforces one vote per term across restarts,
- * including votes for itself (Raft paper, section 5.2 and Figure 2). Atomix forgets its vote as
- * soon as it learns of a leader.
+ * Stores this member's last vote and its term, so that the member votes only once per term, even
+ * across restarts (Raft paper, section 5.2 and Figure 2). A candidate's vote for itself is stored
+ * too. Atomix's own record is not enough, because Atomix forgets its vote as soon as it learns of a
+ * leader.
  *
- * <p>Each vote is written to both slots of the file, so that one corrupt slot cannot lose it.
+ * <p>Each vote is written to both slots of a {@link SlotFile}, so that one corrupt slot cannot lose
+ * it.
  *
  * <p>Thread-safe.
  */

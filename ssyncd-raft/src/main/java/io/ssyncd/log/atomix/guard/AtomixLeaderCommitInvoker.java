@@ -36,8 +36,8 @@ final class AtomixLeaderCommitInvoker {
       commitMethod.invoke(appenderField.get(roleField.get(context)));
     } catch (InvocationTargetException e) {
       if (e.getCause() instanceof Error error) {
-        // An Error is rethrown unwrapped, because it signals that this member has halted after a
-        // fatal failure.
+        // Rethrow the Error itself instead of wrapping it in an exception. It signals that this
+        // member has halted after a fatal error.
         throw error;
       }
       throw new IllegalStateException(e.getCause());

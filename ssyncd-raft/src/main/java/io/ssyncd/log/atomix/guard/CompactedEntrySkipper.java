@@ -6,15 +6,15 @@ import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
 import java.util.List;
 
 /**
- * Removes the entries from an append request that lie before the first index of this follower's
- * log. Thread-safe.
+ * Trims an append request, so that it has no entries from before the start of this follower's log.
+ * Thread-safe.
  *
- * <p>If this follower reports an empty log, the leader sends entries from the start of the leader's
- * log, which may begin earlier than the follower's. Atomix would store those entries under wrong
- * indexes, or compare them with the wrong entries and reject every append.
+ * <p>If this follower reports an empty log, the leader resends its log from the start. The leader's
+ * log may start at a lower index than the follower's. Atomix would store the extra entries under
+ * wrong indexes, or compare them with the wrong entries and reject every append.
  *
- * <p>Skipping the entries is safe, because {@link FollowerLogGapDetector} ensures that they are
- * already applied or covered by a snapshot.
+ * <p>Skipping the extra entries is safe, because {@link FollowerLogGapDetector} ensures that they
+ * are already applied or covered by a snapshot.
  */
 final class CompactedEntrySkipper {
   private final RaftContext server;
@@ -23,10 +23,13 @@ final class CompactedEntrySkipper {
     this.server = server;
   }
 
-  /** Returns how many of the request's entries precede the first index of this member's log. */
+  /**
+   * Returns how many of the request's entries have an index below the first index of this
+   * follower's log.
+   */
   int countEntriesBeforeLogStart(AppendRequest request) {
-    // Entries can precede this follower's log only if the leader sends from the very start of the
-    // leader's log. The leader marks such a request with a prevLogTerm of 0.
+    // A request can begin before the start of this follower's log only if the leader is sending its
+    // log from the start. Such a request has a prevLogTerm of 0.
     if (request.prevLogTerm() != 0 || request.entries().isEmpty()) {
       return 0;
     }

@@ -147,8 +147,11 @@ public final class ElectionEligibility {
   }
 
   /**
-   * Makes a follower use a Raft configuration as soon as it is appended, without waiting for the
-   * commit (Raft paper, section 6).
+   * Makes a follower use any Raft configuration in a successful append request, without waiting for
+   * the commit (Raft paper, section 6).
+   *
+   * @return a future that completes with the unchanged {@code response} once the configuration is
+   *     in use
    */
   CompletableFuture<AppendResponse> applyConfigurationsIfAppendSucceeded(
       AppendRequest request, AppendResponse response) {
@@ -200,8 +203,10 @@ public final class ElectionEligibility {
   }
 
   /**
-   * Handles a follower's append response on the leader. If the follower has lost its data, the
-   * snapshot is sent again.
+   * Makes the leader resend its snapshot if an append response shows that the follower has lost its
+   * data.
+   *
+   * @return a future that completes with the unchanged {@code response} after the check
    */
   CompletableFuture<AppendResponse> onAppendResponse(MemberId member, AppendResponse response) {
     if (!isOk(response) || response.succeeded()) {

@@ -8,12 +8,14 @@ import java.util.List;
 
 /**
  * Prevents a follower from applying entries while it lacks earlier ones (Raft paper, section 5.3).
- * A leader with a compacted log sends its remaining entries on the assumption that the follower has
- * the preceding snapshot. If the follower lacks that state, Atomix accepts the entries anyway, and
- * the follower silently diverges.
+ * Thread-safe.
  *
- * <p>With this guard, the follower treats such an append as a heartbeat and reports an empty log.
- * The leader then resends its snapshot. Thread-safe.
+ * <p>A leader with a compacted log assumes that the follower has the snapshot, and sends only the
+ * entries after it. Atomix accepts these entries even if the follower lacks the snapshot, and the
+ * follower then silently diverges.
+ *
+ * <p>To prevent that, the follower treats such an append request as a heartbeat and reports an
+ * empty log. The leader then resends its snapshot.
  */
 final class FollowerLogGapDetector {
   private final RaftContext server;
@@ -22,7 +24,10 @@ final class FollowerLogGapDetector {
     this.server = server;
   }
 
-  /** Returns whether this member lacks entries that precede the entries in the append request. */
+  /**
+   * Returns whether accepting the append request would leave a gap, because this follower lacks
+   * entries up to the request's prevLogIndex.
+   */
   boolean lacksEntriesPreceding(AppendRequest request) {
     // A gap is possible only if prevLogTerm is 0 and prevLogIndex is not. The leader sends such a
     // request if compaction has deleted its entry at prevLogIndex. Without that entry's term, the
@@ -35,7 +40,10 @@ final class FollowerLogGapDetector {
     return lastHeldIndex < request.prevLogIndex();
   }
 
-  /** Converts an append request into a plain heartbeat that cannot change the log. */
+  /**
+   * Returns a heartbeat with the request's term and leader. It has no entries and a commit index of
+   * 0, so it cannot change the follower's log.
+   */
   static AppendRequest toEmptyHeartbeat(AppendRequest request) {
     return AppendRequest.builder()
         .withTerm(request.term())
@@ -48,8 +56,8 @@ final class FollowerLogGapDetector {
   }
 
   /**
-   * Converts a successful append response into a rejection that reports an empty log. A failed
-   * response is returned unchanged.
+   * Converts a successful append response into a rejection that reports an empty log, which makes
+   * the leader resend its snapshot. A failed response is returned unchanged.
    */
   static AppendResponse replaceSuccessWithEmptyLogRejection(AppendResponse response) {
     return response.succeeded()

@@ -30,12 +30,13 @@ public final class LeaderStickiness {
   }
 
   /**
-   * Returns how long a follower rejects pre-votes after its last contact with the leader.
+   * Returns how long a follower rejects pre-votes after its last contact with the leader. The
+   * period is the election timeout minus one heartbeat interval, but at least half the election
+   * timeout.
    *
-   * <p>The period is the election timeout minus one heartbeat interval, but at least half the
-   * election timeout. When a leader dies, this follower may have received one more heartbeat than
-   * the candidate. Without the subtraction, this follower would reject that candidate and delay the
-   * failover.
+   * <p>A leader that dies may have sent its last heartbeat to only some followers. A follower that
+   * missed it times out one heartbeat interval earlier than the others. With a period of a full
+   * election timeout, the others would reject its pre-vote and delay the failover.
    */
   public static Duration preVoteRejectionPeriod(Duration electionTimeout, Duration heartbeat) {
     Duration window = electionTimeout.minus(heartbeat);

@@ -9,9 +9,11 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Closes the log readers that Atomix leaks. Each new leader opens a reader for every other member
- * without closing the one from its previous term. The leaked readers would stay open and be
- * repositioned at every truncation. Runs on the Raft thread.
+ * Closes the log readers that Atomix leaks. Runs on the Raft thread.
+ *
+ * <p>Each time this member becomes the leader, Atomix opens a new log reader for every other
+ * member, and does not close the old ones. The old readers would accumulate, and every log
+ * truncation would have to reposition them all.
  */
 public final class LeakedLogReaderCloser {
   private final RaftContext context;

@@ -84,8 +84,8 @@ public final class RaftConfigurationTracker {
 
   /**
    * Rolls back the local Raft configuration if the current leader sends an older one. This happens
-   * when this member has appended a membership change that the leader's log lacks. Without this
-   * method, Atomix would ignore the leader's configuration and keep the change.
+   * when this member has appended a membership change that the leader's log lacks. Atomix itself
+   * would ignore the leader's configuration and keep the change.
    */
   void rollBackIfLeaderConfigurationIsOlder(ConfigureRequest request) {
     Configuration current = context.getCluster().getConfiguration();
@@ -142,9 +142,11 @@ public final class RaftConfigurationTracker {
   }
 
   /**
-   * Makes the leader resend its snapshot to a follower that has lost its data directory, which
-   * Atomix does not detect. The loss shows when the follower reports a last log index below the
-   * index of the snapshot that it received earlier.
+   * Makes the leader resend its snapshot to a follower that has lost its data directory. Atomix
+   * does not detect that loss. This method assumes a loss if the follower's log now ends before the
+   * snapshot that the follower received earlier.
+   *
+   * @param lastIndex the last log index that the follower reports
    */
   void resendSnapshotIfFollowerLostIt(MemberId member, long lastIndex) {
     RaftMemberContext state = context.getCluster().getMemberState(member);

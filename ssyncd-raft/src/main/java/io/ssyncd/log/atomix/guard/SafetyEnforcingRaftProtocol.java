@@ -406,8 +406,9 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   }
 
   /**
-   * Delays the response until the log is synced if this member is the only voter. A sole voter
-   * commits without append responses, which normally trigger the sync.
+   * Delays the response to a command until the log is synced, if this member is the only voter. A
+   * leader normally syncs its log when a follower responds to an append request. A sole voter
+   * commits without waiting for any follower, so it needs this extra sync.
    */
   private CompletableFuture<CommandResponse> awaitLogSyncIfSoleVoter(CommandResponse raftResponse) {
     if (!requireElectionEligibility().isSoleVoter()) {

@@ -20,8 +20,8 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
   private static final long PLAIN_TIMEOUT_MILLIS = 1000;
 
   /**
-   * The timeout for the handshake with TLS. It is longer because the first TLS handshake in a JVM
-   * is slow.
+   * The timeout for the handshake on a TLS connection. It is longer than for plain text, because
+   * the first TLS handshake in a JVM is slow.
    */
   private static final long TLS_TIMEOUT_MILLIS = 3000;
 
@@ -193,11 +193,11 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     if (!handshakeResponse.isAccepted()) {
-      // With a shared key, trust the reason code of a rejection only if the peer has proved that it
-      // has the key. Otherwise an attacker could claim that this cluster no longer exists, and
-      // ssyncd would advise the operator to empty the data directory. No useful code is lost: a
-      // real member rejects before authenticating only if the keys differ or this host's address is
-      // not allowed.
+      // With a shared key, trust a rejection's code only if the peer has proved that it has the
+      // key. Otherwise an attacker could claim that this cluster no longer exists, and ssyncd would
+      // advise the operator to empty the data directory. Before authentication, a real member
+      // rejects a connection for only two reasons: the keys differ, or this host's address is not
+      // allowed. Both are still reported below.
       boolean authenticated = exchange == null || exchange.isPeerAuthenticated();
       HandshakeResponse untrustedResponse =
           handshakeResponse.isRejectedAsNonMember()

@@ -30,8 +30,10 @@ record HandshakeRequest(String cluster, String from, String to) {
       6 + 3 * (1 + TransportIdentity.MAX_NAME_BYTES) + KeyExchange.NONCE_BYTES;
 
   /**
-   * Creates the handshake of a host that wants to join, and knows neither the cluster's nor the
-   * peer's name. See {@link JoinService}.
+   * Creates the handshake that precedes a join request, see {@link JoinService}. The cluster name
+   * and the peer's name are empty, because the joining host does not know them.
+   *
+   * @param name the name of the joining host
    */
   static HandshakeRequest forJoinRequest(String name) {
     return new HandshakeRequest("", name, "");

@@ -106,9 +106,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
                   if (handshakeAbandoned) {
                     NettyChannels.close(context);
                   } else if (tls != null && certifiedName == null) {
-                    // The TLS handshake timed out. Close through the TLS failure path, so that only
-                    // the timeout is logged and not also the TLS error that closing the channel
-                    // triggers.
+                    // The TLS handshake timed out. Closing the channel will trigger a TLS error.
+                    // Report the timeout as the TLS failure, so that this second error is not
+                    // logged too.
                     closeAfterTlsFailure(
                         context, TlsFailure.timeoutMessage(HANDSHAKE_TIMEOUT_MILLIS));
                   } else if (peerName == null) {
@@ -182,8 +182,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     JoinService activeJoinService = joinService.get();
     if (activeJoinService != null && handshake.isJoinRequest()) {
       // A host that asks to join is not a member yet, so skip the membership checks and pass the
-      // connection to the join request handler. The handshake timer keeps running and later closes
-      // the connection. This flag stops the timer from logging a warning.
+      // connection to the join request handler. The handshake timer keeps running, and closes the
+      // connection when it expires. Setting handshakeAbandoned makes the timer do so without a
+      // warning.
       handshakeAbandoned = true;
       context.pipeline().replace("split", "frames", newFrameDecoder());
       var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));
@@ -247,8 +248,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
           ? HandshakeResponse.rejection(reason)
           : HandshakeResponse.clusterDissolvedRejection(reason);
     }
-    // Check the peer's IP address against the allowlist if join requests are enabled. Any host may
-    // connect in that case, so the usual check was skipped when the connection was accepted.
+    // If join requests are enabled, any host may connect, so the allowlist was not checked when the
+    // connection was accepted. This handshake is not a join request, so check the peer's IP address
+    // now.
     HandshakeResponse addressRejection =
         joinService.get() == null ? null : allowlist.rejectionIfAddressNotAllowed(channel);
     if (addressRejection != null) {

@@ -106,8 +106,11 @@ final class InboundConnectionLimiter {
   }
 
   /**
-   * Assigns a connection to a member after its handshake. Returns the connection that the caller
-   * must close to respect the limits, or null.
+   * Registers a connection as a member's established connection after the handshake.
+   *
+   * @return a connection that the caller must close, or null. It is the member's oldest connection
+   *     if the member now has too many, or {@code channel} itself if it was already evicted or
+   *     closed
    */
   synchronized @Nullable Channel admitAndReturnConnectionToClose(Channel channel, String member) {
     if (!handshaking.remove(channel)) {

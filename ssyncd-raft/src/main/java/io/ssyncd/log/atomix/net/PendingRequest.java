@@ -9,9 +9,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * @param frame the request frame
  * @param sentAtNanos the {@link System#nanoTime} at which the request was submitted
  * @param deadlineNanos the {@link System#nanoTime} at which the request times out
- * @param written prevents a double send, because the caller and a newly opened connection may both
- *     try to write the frame
- * @param response completed by the thread that removes the request from {@link PendingRequests}
+ * @param written whether the frame has been written to the connection. The caller and a newly
+ *     opened connection may both try to write it, and this flag prevents a double send.
+ * @param response the future for the response. The thread that removes the request from {@link
+ *     PendingRequests} completes it.
  */
 record PendingRequest(
     TransportFrame frame,

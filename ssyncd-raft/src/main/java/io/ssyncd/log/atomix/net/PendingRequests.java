@@ -64,9 +64,11 @@ final class PendingRequests {
   /**
    * Fails the requests whose deadline has passed.
    *
-   * @param lastContactNanos the {@link System#nanoTime} of the last frame received from the member
-   * @return whether nothing has arrived since a failed request was sent, which suggests a dead
-   *     connection
+   * @param now the current {@link System#nanoTime}
+   * @param lastContactNanos the {@link System#nanoTime} at which the last frame arrived from the
+   *     member
+   * @return true if a request timed out and no frame has arrived since it was sent, which suggests
+   *     a dead connection
    */
   boolean failOverdueAndCheckPeerUnresponsive(long now, long lastContactNanos) {
     boolean unresponsive = false;

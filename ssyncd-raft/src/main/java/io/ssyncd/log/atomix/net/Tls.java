@@ -140,8 +140,8 @@ public final class Tls {
 
   /**
    * Creates the TLS handler for an outgoing connection. The handler is not given the peer's host
-   * name, because the peer's certificate is checked against its member name instead. Without a host
-   * name, the client also never resumes an earlier TLS session.
+   * name, because the peer's certificate is checked against its member name instead. As a side
+   * effect, the client never resumes an earlier TLS session.
    */
   ChannelHandler newClientHandler(ByteBufAllocator allocator) {
     return active.client.newHandler(allocator, handshakeExecutor);

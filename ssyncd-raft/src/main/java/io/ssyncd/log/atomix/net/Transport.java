@@ -81,7 +81,8 @@ public final class Transport {
    *
    * @param identity the local member and the initial member addresses
    * @param allow address ranges that may connect in addition to the members' addresses
-   * @param partitionFilter {@link NetworkFaultInjector#ALLOW_ALL} except in tests
+   * @param partitionFilter simulates network faults in tests; {@link
+   *     NetworkFaultInjector#ALLOW_ALL} in production
    */
   public Transport(
       TransportIdentity identity, List<AddressRange> allow, NetworkFaultInjector partitionFilter) {
@@ -94,7 +95,8 @@ public final class Transport {
    * @param identity the local member and the initial member addresses
    * @param allow address ranges that may connect in addition to the members' addresses
    * @param key the shared key
-   * @param partitionFilter {@link NetworkFaultInjector#ALLOW_ALL} except in tests
+   * @param partitionFilter simulates network faults in tests; {@link
+   *     NetworkFaultInjector#ALLOW_ALL} in production
    */
   public static Transport withSharedKey(
       TransportIdentity identity,
@@ -200,7 +202,10 @@ public final class Transport {
     return rejections.describeOneRejection();
   }
 
-  /** Returns why there is no connection to the member, or null if it is connected or unknown. */
+  /**
+   * Returns why there is no connection to the member. Returns null if the member is connected, or
+   * if no connection failure is known.
+   */
   public @Nullable String reasonNotConnected(String member) {
     OutboundConnection connection = outgoing.get(member);
     return connection == null ? null : connection.reasonNotConnected();
@@ -212,7 +217,8 @@ public final class Transport {
    * @param identity the local member and the initial member addresses
    * @param allow address ranges that may connect in addition to the members' addresses
    * @param files this member's certificate and key, and the trusted CAs
-   * @param partitionFilter {@link NetworkFaultInjector#ALLOW_ALL} except in tests
+   * @param partitionFilter simulates network faults in tests; {@link
+   *     NetworkFaultInjector#ALLOW_ALL} in production
    * @throws CredentialsException if a file is unusable
    */
   public static Transport withTls(

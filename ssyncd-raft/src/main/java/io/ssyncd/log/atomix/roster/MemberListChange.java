@@ -25,8 +25,8 @@ public sealed interface MemberListChange {
   record Remove(String name) implements MemberListChange {}
 
   /**
-   * Commits the first leader's configured members as the initial member list. It has no effect if a
-   * list is already committed.
+   * Sets the initial member list to the members in the first leader's configuration. This change
+   * has no effect if a member list is already committed.
    */
   record Initialize(SortedMap<String, MemberAddress> members) implements MemberListChange {}
 

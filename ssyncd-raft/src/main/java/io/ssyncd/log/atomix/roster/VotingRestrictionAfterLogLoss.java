@@ -38,9 +38,9 @@ public final class VotingRestrictionAfterLogLoss {
   }
 
   /**
-   * Stores on disk the log entry that this member must catch up to after losing its log. Until
-   * then, the member does not stand for election, and votes only for candidates whose logs reach
-   * that entry.
+   * Stores the catch-up target on disk. The target is the log entry that this member must reach
+   * after losing its log. Until its log reaches the target, the member does not stand for election,
+   * and votes only for candidates whose logs reach the target.
    */
   public void persistCatchUpTarget(LastEntry target) {
     file.write(target.encode());
@@ -48,8 +48,9 @@ public final class VotingRestrictionAfterLogLoss {
   }
 
   /**
-   * Returns false while this member is still catching up after losing its log, and true otherwise.
-   * Once the log has caught up, also deletes the file that stores the position to reach.
+   * Returns whether this member may stand for election. A member that lost its log may not, until
+   * its log reaches the catch-up target. Once the target is reached, this method deletes the file
+   * that stores it.
    */
   public boolean mayStandForElection(LastEntry ownLastEntry) {
     LastEntry target = catchUpTarget;

@@ -57,9 +57,9 @@ public final class ClusterJoiner {
    *
    * @param existingConfiguration the existing Raft configuration, or null to form a new cluster
    *     from the configured members
-   * @param catchUpTarget the last log entry that the other members reported. Until this member's
-   *     log contains it, this member does not stand for election, and votes only for candidates
-   *     that have it.
+   * @param catchUpTarget the last log entry that the other members reported. Until its own log
+   *     contains that entry, this member does not stand for election, and votes only for candidates
+   *     whose logs contain the entry.
    * @param term the highest known term
    */
   public void joinOrFormCluster(

@@ -67,7 +67,10 @@ public final class RaftConfigurationReconciler {
   private long retryAtNanos = System.nanoTime();
 
   /**
-   * @param submitOperation proposes an operation to the Raft log on behalf of this member
+   * Creates a reconciler.
+   *
+   * @param submitOperation proposes a membership change or a read barrier to the Raft log on behalf
+   *     of this member
    */
   public RaftConfigurationReconciler(
       LogConfig config,

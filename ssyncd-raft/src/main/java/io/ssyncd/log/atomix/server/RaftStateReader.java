@@ -23,8 +23,11 @@ public final class RaftStateReader {
   private final LongAccumulator highestAppliedIndex = new LongAccumulator(Math::max, 0);
 
   /**
-   * @param isWaitingToJoin whether the server has started but has not joined a cluster yet
-   * @param ownSnapshotIndex the index of the latest snapshot that this process took itself
+   * Creates a reader for the state of the local Atomix server.
+   *
+   * @param isWaitingToJoin tests whether the server has started but has not joined a cluster yet
+   * @param ownSnapshotIndex supplies the index of the latest snapshot that this process took
+   *     itself; snapshots received from the leader do not count
    */
   public RaftStateReader(
       RaftContext context, BooleanSupplier isWaitingToJoin, LongSupplier ownSnapshotIndex) {
@@ -64,10 +67,11 @@ public final class RaftStateReader {
   }
 
   /**
-   * Returns the index of the last log entry that this member has applied. Raft's internal entries
-   * count too, although they never reach the state machine. May be called from any thread.
+   * Returns the index of the last log entry that this member has applied, including Raft's internal
+   * entries. May be called from any thread.
    *
-   * @param lastIndexAppliedToStateMachine the last index applied to the state machine
+   * @param lastIndexAppliedToStateMachine the index of the last entry that reached the state
+   *     machine. Raft's internal entries never do, so this index can be lower than the result.
    */
   public long computeLastAppliedLogIndex(long lastIndexAppliedToStateMachine) {
     long applied = context.getLastApplied();

@@ -25,9 +25,10 @@ import org.jspecify.annotations.Nullable;
  * stepped down.
  *
  * <p>Atomix's own takeover method, {@code anoint}, is not used, because it starts an election at
- * once if no leader is known. That election can depose a newly elected leader, and still be lost
- * because the candidate lacks that leader's first entry. With a slow witness (a member that only
- * votes), this can repeat forever, because an elected witness always starts another transfer.
+ * once if no leader is known. The candidate can then depose a newly elected leader, but lose the
+ * election because it lacks that leader's first entry. A witness may win instead. A witness never
+ * serves clients, so it starts another transfer. If the witness is slow, this cycle can repeat
+ * forever.
  */
 public final class SuccessorElectionStarter {
   private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(5);

@@ -9,8 +9,8 @@ import io.atomix.primitive.service.ServiceExecutor;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 
 /**
- * The Atomix service that forwards operations to the {@link StateMachineAdapter}. Arguments and
- * results are raw bytes, so Atomix never serialises records.
+ * The Atomix service that forwards operations to the {@link StateMachineAdapter}. The operations
+ * take and return raw bytes, so replicated records never pass through Atomix's serialiser.
  */
 public final class StateMachineService extends AbstractPrimitiveService<Object> {
   /** The ID of the Atomix command that applies a log entry to ssyncd's state machine. */

@@ -37,9 +37,9 @@ public final class AckRecordingDisk implements LogSyncer.FsyncTarget {
   }
 
   /**
-   * If fsync is disabled, stores the log's last index as the highest index that this member has
-   * acknowledged. A startup check uses that index to detect lost entries. Without fsync, a power
-   * failure can still lose entries up to that index.
+   * Stores the log's last index as this member's acknowledged index if fsync is disabled, and does
+   * nothing otherwise. A startup check uses the stored index to detect lost entries. Without fsync,
+   * a power failure can still lose acknowledged entries.
    */
   public void storeLastIndexAsAckedIfFsyncDisabled() throws IOException {
     if (disk == null) {
@@ -48,8 +48,8 @@ public final class AckRecordingDisk implements LogSyncer.FsyncTarget {
   }
 
   /**
-   * Lowers the recorded acknowledged index. Must be called before the log is truncated or reset
-   * after that index.
+   * Lowers the stored acknowledged index to {@code index}. Must be called before a truncation or
+   * reset removes the entries after {@code index}, or the startup check could report them as lost.
    */
   synchronized void lowerAcknowledgedIndexBeforeTruncation(long index) throws IOException {
     logEnd.truncateTo(index);

@@ -8,9 +8,10 @@ import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
 
 /**
- * An Atomix metadata store that also keeps a checksummed copy of the Raft configuration. Atomix
- * 3.1.12 overwrites its own file in place and without a checksum. The copy is written first and
- * atomically, and takes precedence at startup, see {@link RaftConfigurationFile}.
+ * An Atomix metadata store that also keeps a checksummed backup of the Raft configuration. The
+ * backup is needed because Atomix 3.1.12 overwrites its configuration file in place and without a
+ * checksum. The backup is written atomically, before Atomix's file. If the two differ at startup,
+ * the backup is used; see {@link RaftConfigurationFile}.
  *
  * <p>Used on the Raft thread.
  */

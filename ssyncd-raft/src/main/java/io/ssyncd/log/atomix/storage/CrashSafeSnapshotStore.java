@@ -13,9 +13,13 @@ import org.jspecify.annotations.Nullable;
  * Stores this member's snapshots, whether taken locally or received from the leader. A snapshot
  * becomes current only when it is complete and durable, and the previous one is deleted only then.
  *
- * <p>Atomix 3.1.12 writes directly to the final file name. A local and a received snapshot with the
- * same index would then corrupt each other, and the shared file would be deleted as a duplicate.
- * Atomix also keeps a reference to every past snapshot.
+ * <p>This class replaces the store of Atomix 3.1.12, which has two defects:
+ *
+ * <ul>
+ *   <li>It writes directly to the final file name, so a local and a received snapshot with the same
+ *       index share one file. They corrupt each other, and the file is then deleted as a duplicate.
+ *   <li>It keeps a reference to every past snapshot.
+ * </ul>
  *
  * <p>Thread-safe.
  */

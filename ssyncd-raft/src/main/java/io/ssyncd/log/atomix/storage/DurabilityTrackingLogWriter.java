@@ -35,9 +35,11 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
   /**
    * The components that take part in each log write.
    *
+   * @param preallocator reserves disk space for appended entries
    * @param logEnd tracks the last entry of the log
-   * @param ackRecorder stores the acknowledged index, which is lowered before a truncation
-   * @param syncer is notified of every write
+   * @param ackRecorder stores the highest index that this member has acknowledged, and lowers it
+   *     before a truncation
+   * @param syncer syncs the log to disk, and is notified of every write
    */
   public record LogWriteComponents(
       SegmentPreallocator preallocator,
@@ -128,25 +130,26 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
   }
 
   /**
-   * Discards the local log and restarts it at the given index. Atomix calls this on a follower when
-   * the leader sends entries from the start of the leader's log.
+   * Discards the local log, so that the next entry gets the given index. Atomix calls this on a
+   * follower when the leader sends entries from the start of the leader's log.
    *
-   * <p>The log is left unchanged if all entries before that index are present and committed. That
-   * is safe, because committed entries are identical on the leader and the follower.
+   * <p>This method does nothing if the follower has already stored and committed all entries before
+   * that index. Keeping the log is then safe, because committed entries are identical on the leader
+   * and the follower.
    *
    * <p>When the log is discarded, the Raft server's main log reader is reset too, because the
    * reader's segment may have been closed (see {@link RaftLogCompactor}). Atomix itself resets the
-   * reader that feeds the state machine.
+   * state machine's reader.
    */
   @Override
   public void reset(long index) {
     if (index - 1 <= commitIndex.getAsLong() && index - 1 <= delegate.getLastIndex()) {
       return;
     }
-    // Atomix is about to delete all log segments. First forget which entries this member has
-    // acknowledged, or the startup check would report them as lost after a crash. The snapshot now
-    // holds those entries, and this member votes only for candidates whose logs reach the
-    // snapshot's index (Raft paper, section 5.4.1).
+    // Atomix is about to delete all log segments. First reset the stored acknowledged index, or the
+    // startup check would report the deleted entries as lost after a crash. This is safe, because
+    // the snapshot now covers the acknowledged entries, and this member votes only for candidates
+    // whose logs reach the snapshot's index (Raft paper, section 5.4.1).
     lowerAcknowledgedIndexAndMarkUnsynced(0);
     delegate.reset(index);
     reader.reset(index);

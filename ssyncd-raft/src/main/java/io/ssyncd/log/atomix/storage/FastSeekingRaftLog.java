@@ -11,11 +11,12 @@ import java.lang.reflect.Field;
 import java.util.Objects;
 
 /**
- * A view of the Raft log that positions new readers by the segment's index.
+ * A view of the Raft log whose new readers jump directly to the file offset of their first entry.
  *
- * <p>Atomix decodes a segment from its start to position a reader. A new leader opens one reader
- * for each follower before it sends its first heartbeat. With a full segment of small entries, that
- * takes longer than the election timeout, so the leader would be deposed at once.
+ * <p>Atomix instead positions a reader by decoding the log segment from its start. A new leader
+ * opens one reader for each follower before it sends its first heartbeat. With a full segment of
+ * small entries, the decoding takes longer than the election timeout, so the leader would be
+ * deposed at once.
  */
 public final class FastSeekingRaftLog extends RaftLog {
   private final RaftLog log;

@@ -7,9 +7,9 @@ import io.atomix.protocols.raft.storage.log.RaftLogReader;
  * Moves the Raft server's main log reader towards the end of the log while this member is the
  * leader.
  *
- * <p>Atomix uses that reader only in the follower role, so it falls behind on a leader. It can move
- * forward only entry by entry. A leader that stepped down would therefore have to decode all
- * entries of its term before it could accept an append.
+ * <p>Atomix uses that reader only in the follower role, so the reader falls behind on a leader. The
+ * reader can move forward only entry by entry. Without this class, a leader that stepped down would
+ * have to decode all entries of its term before it could accept entries from the new leader.
  *
  * <p>Runs on the Raft thread.
  */

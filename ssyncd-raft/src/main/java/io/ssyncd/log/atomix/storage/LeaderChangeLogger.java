@@ -27,8 +27,9 @@ public final class LeaderChangeLogger {
   /**
    * Creates the logger for leader changes.
    *
-   * @param inContact takes a leader's name, and tests whether this member recently heard from that
-   *     leader. If that leader is this member, it tests whether a quorum responded recently.
+   * @param self this member's name
+   * @param inContact tests whether this member had recent contact with the named leader. For this
+   *     member's own name, it tests whether a quorum responded recently.
    */
   public LeaderChangeLogger(String self, Predicate<String> inContact) {
     this.self = self;

@@ -63,8 +63,8 @@ public final class LogFiles {
   }
 
   /**
-   * Checks that the lock file is readable. Atomix discards the cause when that read fails, which
-   * would hide a disk error.
+   * Checks that Atomix's lock file is readable. Atomix reads the file too, but discards the cause
+   * of a failure, which would hide a disk error.
    */
   private void requireLockFileIsReadable() throws LogRefusedException {
     Path lock = directory.resolve("." + PREFIX + ".lock");
@@ -136,9 +136,10 @@ public final class LogFiles {
         .withStorageLevel(StorageLevel.MAPPED)
         .withMaxSegmentSize(segmentBytes)
         .withMaxEntrySize(MAX_ENTRY_BYTES)
-        // Suppress Atomix's automatic snapshots, because ssyncd takes the snapshots itself. With
-        // dynamic compaction, Atomix skips them under high load, and ServerContext always reports
-        // high load. Atomix still takes a snapshot if the disk is almost full.
+        // Suppress Atomix's automatic snapshots, because ssyncd takes the snapshots itself. Dynamic
+        // compaction makes Atomix skip its snapshots under high load, and ServerContext always
+        // reports high load for that purpose. Atomix still takes a snapshot if the disk is almost
+        // full.
         .withDynamicCompaction(true)
         .withFreeDiskBuffer(MINIMAL_FREE_RATIO)
         .withFreeMemoryBuffer(MINIMAL_FREE_RATIO)

@@ -20,15 +20,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Validates and repairs the file in which Atomix 3.1.12 stores the Raft configuration (MetaStore),
- * before Atomix reads it.
+ * Validates and repairs the membership file before Atomix reads it. The membership file is where
+ * Atomix 3.1.12's MetaStore keeps the Raft configuration.
  *
- * <p>Atomix overwrites its file in place and without a checksum, so {@link
- * ChecksummedRaftConfigurationStore} keeps a checksummed backup. If the two differ, Atomix's file
- * is restored from the backup. A data directory from an earlier release has no backup. The backup
- * is then created from Atomix's file, after a plausibility check.
+ * <p>Atomix overwrites the file in place and without a checksum, so {@link
+ * ChecksummedRaftConfigurationStore} keeps a checksummed backup. If the two differ, the file is
+ * restored from the backup. A data directory from an earlier release has no backup. The backup is
+ * then created from the membership file, after a plausibility check.
  *
- * <p>The file format is {@code 1 u8 | length i32 | the serialised configuration}.
+ * <p>The file contains the value 1 (1 byte), the length of the serialised configuration (4 bytes),
+ * and that configuration.
  */
 public final class RaftConfigurationFile {
   private static final Logger log = LoggerFactory.getLogger(RaftConfigurationFile.class);
@@ -54,18 +55,19 @@ public final class RaftConfigurationFile {
   }
 
   /**
-   * Checks the membership file of a member that has a log. Restores the file from its backup copy,
-   * or creates a missing copy.
+   * Compares the membership file with its backup, and restores the file if they differ. Creates the
+   * backup if it is missing. Call this only for a member that has a Raft log.
    *
    * @param directory the log directory
-   * @throws LogRefusedException if neither file is valid, or the repair cannot be written
+   * @throws LogRefusedException if neither the file nor its backup is valid, or the repair cannot
+   *     be written
    */
   public static void verifyAndRepair(Path directory) throws LogRefusedException {
     new RaftConfigurationFile(directory).verifyAndRepair();
   }
 
   /**
-   * Overwrites the membership file and its backup copy.
+   * Writes the given Raft configuration to the membership file and its backup.
    *
    * @param serializedConfiguration the Raft configuration in Atomix's serialised form
    * @throws LogRefusedException if the files cannot be written
@@ -121,8 +123,8 @@ public final class RaftConfigurationFile {
     ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + serializedConfiguration.length);
     bytes.put((byte) 1).putInt(serializedConfiguration.length).put(serializedConfiguration);
     try {
-      // No fsync is needed: after a power failure, the next start restores the file from the backup
-      // copy again.
+      // No fsync is needed. If a power failure loses this write, the next start restores the file
+      // from the backup.
       Files.write(file, bytes.array());
     } catch (IOException e) {
       throw new LogRefusedException("Cannot write the membership file " + file + ": " + e, e);

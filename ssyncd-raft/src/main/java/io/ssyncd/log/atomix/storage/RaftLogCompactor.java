@@ -19,7 +19,7 @@ public final class RaftLogCompactor {
   private RaftLogCompactor() {}
 
   /**
-   * Removes the segments that contain only entries before the index from the log. The files are
+   * Removes each log segment whose entries all precede {@code index}. The segment files are only
    * renamed, and the caller deletes them later.
    */
   public static void compact(RaftContext context, CompactedSegments compactedSegments, long index)

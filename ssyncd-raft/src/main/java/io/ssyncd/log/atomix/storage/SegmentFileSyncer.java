@@ -63,8 +63,8 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
   }
 
   /**
-   * Returns whether the log segment with this number exists. Segment N is the newest if N exists
-   * and N + 1 does not. These two checks are ten times faster than listing the directory.
+   * Returns whether the log segment with this number exists. The caller recognises segment N as the
+   * newest if N exists and N + 1 does not, which is ten times faster than listing the directory.
    */
   private boolean segmentExists(long segmentNumber) {
     return Files.exists(SegmentFiles.segmentPath(directory, prefix, segmentNumber));

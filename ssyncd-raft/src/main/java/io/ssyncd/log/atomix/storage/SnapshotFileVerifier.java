@@ -100,8 +100,8 @@ final class SnapshotFileVerifier {
   }
 
   /**
-   * Renames corrupt snapshots so that Atomix ignores them. The caller has verified that the log and
-   * any older snapshot cover their content.
+   * Renames corrupt snapshots so that Atomix ignores them. The caller must have verified that the
+   * same state can be rebuilt from the log and any older snapshot.
    */
   void quarantineDamagedSnapshots() throws LogRefusedException {
     for (Map.Entry<Path, String> file : damaged.entrySet()) {

@@ -51,10 +51,14 @@ public final class SnapshotTaker {
   private static final Logger log = LoggerFactory.getLogger(SnapshotTaker.class);
 
   /**
-   * The longest time that a fully written snapshot waits before it becomes the current snapshot. It
-   * waits until one more log entry is applied, because Atomix would otherwise reload the state from
-   * the snapshot. It also waits for followers to catch up, because Atomix would otherwise send them
-   * the whole snapshot.
+   * The longest delay before a fully written snapshot becomes the current snapshot. The delay has
+   * two purposes:
+   *
+   * <ul>
+   *   <li>One more log entry should be applied first, or Atomix would reload the state from the
+   *       snapshot.
+   *   <li>Followers should catch up first, or Atomix would send them the whole snapshot.
+   * </ul>
    */
   private static final long MAX_FINALIZE_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
@@ -193,8 +197,8 @@ public final class SnapshotTaker {
     Snapshot current = context.getSnapshotStore().getCurrentSnapshot();
     if (current != null && index <= current.index()) {
       // Skip the snapshot, because the current snapshot already covers the last applied index. A
-      // new snapshot could even hold older state than the current one. If the current one came from
-      // the leader, Atomix loads it into the state machine only when it applies the next entry.
+      // new snapshot could even hold older state, because Atomix loads a snapshot from the leader
+      // into the state machine only when it applies the next entry.
       executeUnlessStopped(this::completeRequestsWithoutNewSnapshot, context.getThreadContext());
       return;
     }
