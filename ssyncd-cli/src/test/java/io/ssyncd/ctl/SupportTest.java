@@ -129,7 +129,7 @@ class SupportTest {
   }
 
   @Test
-  void supportArchiveNeedsNoDaemonAndOverwritesNoFile() throws Exception {
+  void createsSupportArchiveWhenDaemonIsNotRunning() throws Exception {
     Path archive = dir.resolve("support.zip");
     assertThat(run(archive)).isEqualTo(ExitCode.OK);
     JsonNode missing = JsonText.parse(out.toString(StandardCharsets.UTF_8)).path("missing");

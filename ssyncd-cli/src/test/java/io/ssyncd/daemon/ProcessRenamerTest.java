@@ -34,7 +34,7 @@ class ProcessRenamerTest {
    */
   @Test
   @EnabledOnOs(OS.LINUX)
-  void startsCompanionProcessForKeepalivedOnlyOnOldKernels(@TempDir Path directory)
+  void startsChildProcessForKeepalivedToTrackOnlyOnOldKernels(@TempDir Path directory)
       throws Exception {
     for (String recent : List.of("5.15.0-91-generic", "6.1.0-18-amd64", "10.0")) {
       assertThat(

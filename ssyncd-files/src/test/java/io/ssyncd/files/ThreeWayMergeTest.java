@@ -80,7 +80,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void keepsLocalFileIfIncomingFileMatchesEarlierLocalEdit() {
+  void keepsNewerLocalEditIfIncomingFileEqualsOlderLocalEdit() {
     observe("a=0", "a=1");
     observe("a=0", "a=2");
     assertThat(merge("a=0", "a=2", "a=1")).isEqualTo(tree("a=2"));
@@ -88,7 +88,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void incomingFileWinsIfItMatchesEditFromBeforeMergeBase() {
+  void incomingFileWinsIfMatchingLocalEditPredatesMergeBase() {
     observe("a=0", "a=1");
     observe("a=0", "a=2");
     observe("a=2", "a=3");
@@ -96,7 +96,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void forgetsOldestEditOfPathWhenItsHistoryIsFull() {
+  void forgetsOldestLocalEditWhenFileExceedsEditHistoryLimit() {
     for (int step = 1; step <= LocalEditHistory.MAX_HISTORY_PER_PATH + 1; step++) {
       observe("a=0", "a=" + step);
     }

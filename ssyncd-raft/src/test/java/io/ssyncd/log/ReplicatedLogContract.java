@@ -469,7 +469,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void membersReceiveStatusMessagesAndReportReachability() throws Exception {
+  void everyMemberReceivesStatusMessagesOfAllMembers() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       for (Node node : cluster.all()) {
         node.log().publish(("notice of " + node.name()).getBytes(StandardCharsets.UTF_8));

@@ -139,7 +139,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void memberIsNotReadyIfItLacksLeadersFirewallRule() throws Exception {
+  void memberIsNotReadyIfItLacksFirewallRuleThatLeaderHas() throws Exception {
     start();
     cluster.endpoint("b", Feed.RECENT).optionalParts = Map.of("a rule", false);
     cluster.endpoint("a", Feed.RECENT).optionalParts = Map.of("a rule", true);
@@ -233,7 +233,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void memberIsNotReadyIfPoundReplicationIsDisabledOnlyOnIt() throws Exception {
+  void memberIsNotReadyIfOnlyOtherMembersEnablePoundReplication() throws Exception {
     start("a", List.of(F1));
     start("b", List.of(F1));
     start("c", List.of(Feed.RECENT));
@@ -246,7 +246,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void farmOnOnlySomeHostsCausesNoReadinessWarning() throws Exception {
+  void farmConfiguredOnOnlySomeMembersCausesNoReadinessWarning() throws Exception {
     start("a", List.of(F1, F2));
     start("b", List.of(F1, F2));
     start("c", List.of(F2));
@@ -259,7 +259,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void noReadinessWarningIfStandbySyncIsOffOrOperatorStoppedReplication() throws Exception {
+  void disablingStandbySyncOrStoppingFarmCausesNoReadinessWarning() throws Exception {
     cluster.materialise = NodeConfig.Materialise.ON_PROMOTION;
     start();
     addSessions();
@@ -277,7 +277,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void noReadinessWarningIfPoundRestoreIsDisabled() throws Exception {
+  void disablingWritesToPoundCausesNoReadinessWarning() throws Exception {
     cluster.order = List.of(Kind.RECENT);
     start();
 

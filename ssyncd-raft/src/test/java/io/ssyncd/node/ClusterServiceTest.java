@@ -104,7 +104,7 @@ class ClusterServiceTest {
   }
 
   @Test
-  void newLeaderWaitsForPlugInThenReplicatesItsState() throws Exception {
+  void newLeaderStartsReplicatingOnlyWhenPlugInIsReady() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "w");
     cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new SummingService()));
     cluster.startAll();

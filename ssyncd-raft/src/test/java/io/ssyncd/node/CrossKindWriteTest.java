@@ -51,7 +51,7 @@ class CrossKindWriteTest extends PromotionFixture {
   }
 
   @Test
-  void reportsSessionsNotCopiedToXtRecentIfItsRestoreIsDisabled() throws Exception {
+  void sessionsDoNotCountAsCopiedIfXtRecentWritesAreDisabled() throws Exception {
     cluster.order = List.of(Kind.HTTP);
     cluster.startAll();
     mirrorFarmIntoRecentTables("b");

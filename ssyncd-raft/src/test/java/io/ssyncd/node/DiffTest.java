@@ -104,7 +104,7 @@ class DiffTest {
   }
 
   @Test
-  void supportsRepeatedSequentialDiffs() throws Exception {
+  void tenDiffsInARowAllSucceed() throws Exception {
     putSessionAndAwaitCount("k", 1, 1);
     for (int i = 0; i < 10; i++) {
       assertThat(cluster.node("b").diff("a", "c", 1).equal()).isTrue();
@@ -128,7 +128,7 @@ class DiffTest {
   }
 
   @Test
-  void treatsSessionKeysOfUnconfiguredFarmAsSecret() {
+  void treatsSessionKeysAsSecretIfFarmIsNotConfigured() {
     assertThat(cluster.node("a").isSecret(ScriptedEndpoint.session("f1", "k", 1).key())).isFalse();
     assertThat(cluster.node("a").isSecret(ScriptedEndpoint.session("f9", "k", 1).key())).isTrue();
   }

@@ -84,7 +84,7 @@ class DigestsTest {
   }
 
   @Test
-  void allMembersWarnAboutDigestMismatch() throws Exception {
+  void allMembersWarnWhenReplicatedStateDigestsDiffer() throws Exception {
     startLeaderWithTwoSessions();
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("a").status().inSync());
     cluster.log.corruptEntries("c", 1);

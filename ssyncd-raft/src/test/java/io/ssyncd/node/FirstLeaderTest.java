@@ -110,7 +110,7 @@ class FirstLeaderTest {
 
   @Test
   @Tag("long")
-  void firstLeaderDoesNotTakeVipUntilAllMembersHaveStarted() throws Exception {
+  void firstLeaderDoesNotTakeVipWhileAbsentMemberMayBeServing() throws Exception {
     cluster.start("b");
     cluster.start("w");
     cluster.log.elect("b");

@@ -205,7 +205,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void skipsFarmWithStandbySyncDisabled() throws Exception {
+  void standbyWritesNothingToFarmWhoseStandbySyncIsDisabled() throws Exception {
     cluster.materialise =
         new NodeConfig.Materialise(Set.of(Kind.RECENT, Kind.HTTP), Map.of(F1, false), Map.of(), 50);
     startWithLeaderA();
@@ -219,7 +219,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void pausesAndWarnsWhenStandbyPoundReceivesTraffic() throws Exception {
+  void standbySyncPausesAndWarnsWhenLocalPoundReceivesTraffic() throws Exception {
     startWithLeaderA();
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     awaitLocalRecordCount("b", F1, 1);
@@ -289,7 +289,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void standbyInterruptsItsRunningSyncWhenElectedLeader() throws Exception {
+  void promotionInterruptsHangingStandbySync() throws Exception {
     cluster.startAll();
     // The latch above blocks b's write, like a Pound that never returns its session dump.
     cluster.farmEndpoint("b").gate = new CountDownLatch(1);
@@ -351,7 +351,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void lateStandbySyncFailureDoesNotDisturbNewLeader() throws Exception {
+  void promotionSurvivesLateFailureOfStandbySync() throws Exception {
     cluster.startAll();
     CountDownLatch first = new CountDownLatch(1);
     CountDownLatch second = new CountDownLatch(1);

@@ -194,7 +194,7 @@ class IngestTest {
   }
 
   @Test
-  void clearingFarmDropsEarlierSessionsButKeepsLaterOnes() throws Exception {
+  void clearingFarmKeepsOnlySessionsCreatedAfterwards() throws Exception {
     ScriptedEndpoint pound = startLeaderAndGetPound();
     cluster.log.holdProposals("a");
     pound.putRecord(session("first", 1));

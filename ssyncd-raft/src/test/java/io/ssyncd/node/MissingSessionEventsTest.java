@@ -70,7 +70,7 @@ class MissingSessionEventsTest {
   }
 
   @Test
-  void leaderStaysAndWarnsWhenNoPoundSendsSessionEvents() throws Exception {
+  void leaderWarnsInsteadOfHandingOverIfNoPoundSendsEvents() throws Exception {
     start("a", "b", "w");
     cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
@@ -116,7 +116,7 @@ class MissingSessionEventsTest {
   }
 
   @Test
-  void vipHolderWithoutSessionEventsStaysLeaderWithoutKeepalivedTrackFile() throws Exception {
+  void leaderStaysDespiteMissingSessionEventsIfItCannotMoveVip() throws Exception {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.vip = List.of(vip);
@@ -178,7 +178,7 @@ class MissingSessionEventsTest {
 
   /** Many installations start a standby's Pound only after the standby becomes the leader. */
   @Test
-  void allowsManualHandoverDespiteStoppedPoundWithoutKeepalivedTrackFile() throws Exception {
+  void manualHandoverAcceptsStoppedPoundIfNoTrackFileIsConfigured() throws Exception {
     cluster = new TestCluster(directory, "a", "b");
     cluster.usesTrackFile = false;
     cluster.startAll();

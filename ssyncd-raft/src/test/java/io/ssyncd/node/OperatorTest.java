@@ -89,7 +89,7 @@ class OperatorTest {
   }
 
   @Test
-  void manualRestoreToActiveLeadersPoundRequiresForce() throws Exception {
+  void manualRestoreToPoundRequiresForceWhileLeaderIngests() throws Exception {
     startLeaderWithTwoSessions();
     WriteReport refused = write("a", Set.of(Kind.HTTP), null);
     assertThat(refused.result()).isEqualTo(Result.NOT_WHILE_INGESTING);
@@ -128,7 +128,7 @@ class OperatorTest {
   }
 
   @Test
-  void manualRestoreWithoutQuorumRequiresLastKnownOption() throws Exception {
+  void manualRestoreWithoutQuorumRequiresOptInToLastKnownState() throws Exception {
     startLeaderWithTwoSessions();
     WriteRequest dryRun = new WriteRequest(Set.of(Kind.HTTP), null, true, true, false);
     await().atMost(AWAIT_TIMEOUT).until(() -> write("b", dryRun).stateAgeMs() < 60_000);
@@ -155,7 +155,7 @@ class OperatorTest {
    * records.
    */
   @Test
-  void partialRestoreWithoutQuorumDoesNotRaiseVrrpPriority() throws Exception {
+  void isolatedMemberRaisesVrrpPriorityOnlyAfterFullManualRestore() throws Exception {
     cluster.deadline = Duration.ofMillis(300);
     startLeaderWithTwoSessions();
     cluster.log.isolate("b");
@@ -178,7 +178,7 @@ class OperatorTest {
    * Without a snapshot or a leader, the member cannot know which of its log entries are committed.
    */
   @Test
-  void refusesManualRestoreWithoutLeaderOrLocalSnapshot() throws Exception {
+  void manualRestoreFailsIfMemberHasNeitherLeaderNorSnapshot() throws Exception {
     cluster.start("a");
     await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.node("a").status().feeds().isEmpty());
     WriteRequest all = new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false);
@@ -192,7 +192,7 @@ class OperatorTest {
   }
 
   @Test
-  void manualRestoreReportsPartialResultIfReplicaLacksLogEntries() throws Exception {
+  void manualRestoreReportsPartialResultIfLocalStateIsOutdated() throws Exception {
     startLeaderWithTwoSessions();
     long held = cluster.node("b").table().appliedIndex();
     List.of("a", "c", "b").forEach(cluster::stop);
@@ -249,7 +249,7 @@ class OperatorTest {
   }
 
   @Test
-  void farmStartedByOperatorOpensEverywhereButOnlyLeaderIngestsIt() throws Exception {
+  void allMembersConnectToStartedFarmButOnlyLeaderIngests() throws Exception {
     startLeaderWithTwoSessions();
     cluster.node("b").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
     for (String name : List.of("a", "b", "c")) {

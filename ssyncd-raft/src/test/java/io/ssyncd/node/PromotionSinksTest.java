@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
  */
 class PromotionSinksTest extends PromotionFixture {
   @Test
-  void newLeaderRetriesFailedRestoreBeforeReplicating() throws Exception {
+  void newLeaderRetriesFailedWriteToPoundBeforeReplicating() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.startAll();
     setPoundUnreachableOnAllMembers(true);
@@ -67,7 +67,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void leaderDoesNotReplicateIfRestoreOfEveryFarmTimesOut() throws Exception {
+  void leaderDoesNotReplicateIfNoFarmIsRestoredByDeadline() throws Exception {
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();
     setPoundUnreachableOnAllMembers(true);
@@ -78,7 +78,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void quorumLossPausesReplicationWhileAnotherFarmAwaitsRestore() throws Exception {
+  void leaderPausesIngestOnQuorumLossEvenIfRestoreIsIncomplete() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();
@@ -148,7 +148,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void clearCommandEndsWarningAboutSessionsThatPoundRejected() throws Exception {
+  void clearingSessionsRemovesWarningThatPoundRejectedSome() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").refusals = 2;
     cluster.electAndAwaitIngest("b");
@@ -183,7 +183,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void leaderLowersVrrpPriorityIfPoundWithStaleConfigRejectsSessions() throws Exception {
+  void leaderLowersVrrpPriorityIfPoundRunsOutdatedConfig() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").refusals = 2;
     cluster.farmEndpoint("b").refusal = Reason.UNKNOWN_BACKEND;

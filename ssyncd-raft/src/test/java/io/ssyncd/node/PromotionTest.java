@@ -305,7 +305,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderResendsSessionsIfAcknowledgedBatchWasLost() throws Exception {
+  void leaderResendsSessionsIfAcknowledgedBatchNeverCommitted() throws Exception {
     startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.acknowledgeWithoutCommitting("a", 1);
@@ -320,7 +320,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderKeepsReplicatingIfBatchItNeverProposedCommits() throws Exception {
+  void leaderKeepsReplicatingAfterUnexpectedBatchCommitsInItsName() throws Exception {
     startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.commit(
@@ -333,7 +333,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderResumesReplicatingAfterFollowerAnnouncesItselfAsLeader() throws Exception {
+  void leaderResumesReplicatingAfterStrayLeaderAnnouncementCommits() throws Exception {
     startWithSessionsOnLeaderA(1);
     cluster.log.commit(EntryCodec.encode(new Entry.Open("b", UUID.randomUUID())));
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("start") == 2);

@@ -90,7 +90,7 @@ class QuorumLossRecoveryTest {
   }
 
   @Test
-  void memberThatServedWithoutQuorumStaysFollowerAfterLosingVip() throws Exception {
+  void memberThatServedClientsWithoutQuorumStaysFollowerIfVipMoves() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");

@@ -26,7 +26,7 @@ class RefusedRecordsLogTest extends PromotionFixture {
   }
 
   @Test
-  void logsRejectedSessionsAgainOnlyAfterSuccessfulWriteOrForNewReason() throws Exception {
+  void logsEachRefusalReasonOnceUntilAWriteSucceeds() throws Exception {
     startWithSessionsOnLeaderA(3);
     try (CapturedLog log = CapturedLog.startCapturing(SinkWriteHealthTracker.class)) {
       writeOnB(2, Reason.UNKNOWN_BACKEND);

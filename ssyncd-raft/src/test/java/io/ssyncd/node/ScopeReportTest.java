@@ -37,7 +37,7 @@ class ScopeReportTest {
   }
 
   @Test
-  void dryRunReportLimitsPlannedWritesAndRemovalsSeparately() {
+  void dryRunReportLimitsExamplesPerPlannedAction() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table("t"));
     for (int i = 0; i < 1_000; i++) {
       String address = "192.0.2." + i;

@@ -119,7 +119,7 @@ class SessionMergeTest {
   }
 
   @Test
-  void leaderWithoutVipWritesPoundAndKernelRecordsForwardedByVipHolder() throws Exception {
+  void leaderWritesRecordsFromVipHolderToItsPoundAndKernel() throws Exception {
     startWithVipOnB();
     ScriptedEndpoint kernel = cluster.endpoint("b", Feed.RECENT);
     until(() -> kernel.standby != null);
@@ -136,7 +136,7 @@ class SessionMergeTest {
   }
 
   @Test
-  void sessionsOfAMemberWithoutTheVipAreDiscarded() throws Exception {
+  void discardsSessionsCreatedOnFollowerWithoutVip() throws Exception {
     startWithVipOnB();
     cluster.farmEndpoint("c").putRecord(session("health-check", 5));
 
@@ -278,7 +278,7 @@ class SessionMergeTest {
 
   /** The leader moves sessions to labelled keys as soon as all members support labels. */
   @Test
-  void forwardedSessionReachesLeadersPoundDespiteKeyFormatChange() throws Exception {
+  void forwardedSessionReachesLeadersPoundDespiteSwitchToStableIds() throws Exception {
     startLedByA();
     ScriptedEndpoint pound = cluster.farmEndpoint("a");
     HttpSession first = session("first", 5);
@@ -323,7 +323,7 @@ class SessionMergeTest {
   }
 
   @Test
-  void followerDoesNotStartSessionSourceThatLacksStandbySupport() throws Exception {
+  void followerDoesNotWatchPoundIfEndpointLacksStandbySupport() throws Exception {
     cluster.hosts.get("b").prepare(F1).supportsStandby = false;
     cluster.startAll();
     cluster.electAndAwaitIngest("b");

@@ -65,7 +65,7 @@ class SnapshotsTest {
   }
 
   @Test
-  void restoringBackupReturnsClearedSessionsToMembersAndLeadersPound() throws Exception {
+  void backupRestoreBringsClearedSessionsBackIntoClusterAndPound() throws Exception {
     byte[] file = save("b");
     cluster.node("b").execute(new Entry.Operation.Clear(Kind.HTTP, null)).join();
     cluster.awaitSessionCountOnAll(0);

@@ -45,7 +45,7 @@ public class StrangersTest {
   }
 
   @Test
-  void reportsWorldWritableFileAndAncestorWithAChmodCommand() throws IOException {
+  void suggestsChmodForWorldWritableFileOrAncestorDirectory() throws IOException {
     Path above = Files.createDirectories(dir.resolve("a/b")).getParent();
     Path file = Files.createFile(above.resolve("b/f"));
     chmod(0777, above);
@@ -62,7 +62,7 @@ public class StrangersTest {
    * a missing one.
    */
   @Test
-  void stickyBitOnDirectoryProtectsOnlyExistingFiles() throws IOException {
+  void worldWritableStickyDirectoryIsSafeOnlyIfFileExists() throws IOException {
     Path file = Files.createFile(dir.resolve("f"));
     chmod(01777, dir);
     assertThat(permissionProblems(file)).isEmpty();

@@ -69,7 +69,7 @@ class UpgradeGateTest {
   }
 
   @Test
-  void newKeyFormatIsNotUsedUntilAllMembersAndWitnessesReportSupport() throws Exception {
+  void stableIdsAreNotUsedUntilAllMembersAndWitnessesReportSupport() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c", "w");
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
@@ -90,7 +90,7 @@ class UpgradeGateTest {
   }
 
   @Test
-  void nextLeaderStopsUsingNewKeyFormatAfterMemberIsDowngraded() throws Exception {
+  void nextLeaderStopsUsingStableIdsAfterMemberIsDowngraded() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
@@ -111,7 +111,7 @@ class UpgradeGateTest {
   }
 
   @Test
-  void newKeyFormatIsAllowedIfReplicatedStateAlreadyUsesIt() throws Exception {
+  void stableIdsAreAllowedIfReplicatedStateAlreadyUsesThem() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     start("a", "b");
     cluster.electAndAwaitIngest("a");

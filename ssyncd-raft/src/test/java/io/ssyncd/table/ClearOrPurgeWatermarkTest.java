@@ -62,7 +62,7 @@ class ClearOrPurgeWatermarkTest {
   }
 
   @Test
-  void sessionStillInReplicatedStateDoesNotCountAsPurged() {
+  void purgeTimeDoesNotApplyToSessionThatIsStillReplicated() {
     apply(new Entry.Open("lb1", UUID.randomUUID()));
     apply(new Entry.Batch("lb1", index, 1, List.of(new Mutation.Put(session("shop", AT_MS - 9)))));
     watermark(Kind.HTTP, SHOP, AT_MS);
@@ -82,7 +82,7 @@ class ClearOrPurgeWatermarkTest {
   }
 
   @Test
-  void forgetsTimeOfClearCommandWhenDeduplicationHistoryEvictsIt() throws IOException {
+  void forgetsTimeOfClearCommandWhenItsRequestIdIsEvicted() throws IOException {
     watermark(Kind.HTTP, SHOP, AT_MS + 1);
     watermark(Kind.HTTP, SHOP, AT_MS);
     for (int i = 1; i < AppliedRequests.MAX_REQUESTS; i++) {

@@ -26,7 +26,7 @@ abstract class CrashesContract extends PoundConformance {
 
   @ParameterizedTest(name = "{0}")
   @MethodSource("deadly")
-  void crashesOnMalformedFrame(String what, byte[] bytes) throws IOException {
+  void poundCrashesOnMalformedFrame(String what, byte[] bytes) throws IOException {
     assertCrashesPound(bytes);
   }
 

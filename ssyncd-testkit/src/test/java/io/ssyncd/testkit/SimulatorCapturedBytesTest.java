@@ -137,7 +137,7 @@ class SimulatorCapturedBytesTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"34", "35"})
-  void crashesOnCapturedMalformedFrames(String capture) throws IOException {
+  void simulatedPoundCrashesOnCapturedMalformedFrames(String capture) throws IOException {
     client.send(ProtocolCaptures.readCapture(capture));
 
     assertThat(
@@ -147,7 +147,7 @@ class SimulatorCapturedBytesTest {
   }
 
   @Test
-  void simulatedPoundIgnoresFramesMeantForALegacyBackup() throws IOException {
+  void simulatedPoundIgnoresFramesThatLegacyMasterSendsToItsBackup() throws IOException {
     // A legacy master sends CLEAR, ADD, UPDATE and DELETE frames to its backup. Pound ignores all
     // four.
     pound.addSession(0, 0, PoundProcess.encodeSessionKeyAsLatin1("alpha"), 1);

@@ -28,7 +28,7 @@ class SimulatorProcessTest {
   }
 
   @Test
-  void farmNameOf27BytesCrashesAtStartup(@TempDir Path directory) throws Exception {
+  void simulatorFailsToStartIfFarmNameExceeds26Bytes(@TempDir Path directory) throws Exception {
     Farm farm = Fixture.farm();
     assertThatThrownBy(
             () ->

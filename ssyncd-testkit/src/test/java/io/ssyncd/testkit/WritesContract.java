@@ -64,7 +64,7 @@ abstract class WritesContract extends PoundConformance {
 
   @ParameterizedTest
   @ValueSource(ints = {24, 40, 56, 248})
-  void poundCorruptsUnterminatedKeyIfMallocAddsNoPadding(int size) throws IOException {
+  void poundAppendsGarbageToUnterminatedKeyThatFillsItsMallocBlock(int size) throws IOException {
     byte[] text = encodeSessionKeyAsLatin1("x".repeat(size));
     SyncFrame session = only(writeAndDump(write(0, 3, 1, "").withKey(text).encode()));
 
@@ -73,7 +73,7 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void poundCorruptsUnterminatedKeyWhenCapturedWriteIsReplayed() throws IOException {
+  void poundAppendsGarbageToUnterminatedKeyOfCapturedWriteFrame() throws IOException {
     SyncFrame session = only(writeAndDump(ProtocolCaptures.readCapture("33")));
 
     assertThat(session.keyText()).startsWith("x".repeat(24)).hasSizeGreaterThan(24);
@@ -81,7 +81,7 @@ abstract class WritesContract extends PoundConformance {
 
   @ParameterizedTest
   @ValueSource(ints = {8, 23, 25, 39, 255})
-  void poundKeepsUnterminatedKeyIntactIfMallocAddsPadding(int size) throws IOException {
+  void poundPreservesUnterminatedKeyThatIsShorterThanItsMallocBlock(int size) throws IOException {
     byte[] text = encodeSessionKeyAsLatin1("y".repeat(size));
 
     assertThat(only(writeAndDump(write(0, 3, 1, "").withKey(text).encode())).key()).isEqualTo(text);
@@ -168,7 +168,7 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void poundReassemblesShortFragmentedFrameWithCorrectLengthField() throws IOException {
+  void poundReassemblesFragmentedFrameIfItIsSmallAndWellFormed() throws IOException {
     byte[] frame = write(0, 3, 1, "pieces").encode();
     PoundSessionSocketClient client = connect();
     for (int at = 4; at < frame.length; at += 9) {

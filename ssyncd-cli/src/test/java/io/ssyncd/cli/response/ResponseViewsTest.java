@@ -56,7 +56,7 @@ class ResponseViewsTest {
   }
 
   @Test
-  void clearResponseListsRemovedRecordCountsInJsonOrder() throws IOException {
+  void removedRecordCountsKeepTheOrderOfTheResponse() throws IOException {
     assertThat(
             new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).removedRecordCountsByTableOrMap())
         .containsExactly(entry("z", 2L), entry("a", 1L));

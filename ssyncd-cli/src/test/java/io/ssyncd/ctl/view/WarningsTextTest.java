@@ -73,7 +73,7 @@ class WarningsTextTest {
   }
 
   @Test
-  void quorumSummaryMentionsMaintenanceModeUnlessMemberIsUnreachable() throws IOException {
+  void quorumSummaryCountsOnlyReachableMembersInMaintenanceMode() throws IOException {
     String status =
         "{'quorum':true,'members':[{'name':'a','reachable':true},{'name':'b','reachable':true},"
             + "{'name':'c','reachable':false}],'warnings':[{'code':'out-of-service','text':''%s}]}";

@@ -117,7 +117,7 @@ public class SessionLocationOutputTest {
   }
 
   @Test
-  void topCommandReportsPoundIndexAndPortOfEachBackend() throws Exception {
+  void topCommandReportsListenerServiceAndPortOfEachBackend() throws Exception {
     assertThat(result("top", "", "").path("backends"))
         .map(SessionLocationOutputTest::formatLocation)
         .containsExactly(

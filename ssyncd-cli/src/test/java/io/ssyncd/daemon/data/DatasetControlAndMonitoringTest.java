@@ -182,7 +182,7 @@ class DatasetControlAndMonitoringTest {
   }
 
   @Test
-  void commandCountsTowardsConcurrencyLimitAfterCallerIsInterrupted() throws Exception {
+  void runningCommandsCountTowardsLimitEvenIfCallerWasInterrupted() throws Exception {
     done = new CompletableFuture<>();
     for (int i = 0; i < DatasetHandlers.MAX_CONCURRENT_COMMANDS; i++) {
       Thread.currentThread().interrupt();

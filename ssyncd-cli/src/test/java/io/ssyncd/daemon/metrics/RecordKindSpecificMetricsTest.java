@@ -20,7 +20,7 @@ class RecordKindSpecificMetricsTest {
   }
 
   @Test
-  void exportsGaugesAndCountersSuppliedByEachRecordType() {
+  void exportsGaugesAndCountersSuppliedByEachRecordKind() {
     MetricsBuilder metrics = new MetricsBuilder();
     RecordKindSpecificMetrics.addKindSpecificMetricsToScrape(
         List.of(

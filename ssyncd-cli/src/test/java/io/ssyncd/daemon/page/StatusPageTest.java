@@ -88,7 +88,7 @@ class StatusPageTest {
   }
 
   @Test
-  void servesStatusJsonForLocalHostHeader() throws IOException {
+  void servesStatusJsonIfHostHeaderIsIpAddressOrShortName() throws IOException {
     assertThat(sendRequest("GET /status.json", "Host: 127.0.0.1:7780"))
         .startsWith("HTTP/1.1 200 ")
         .contains("\r\n\r\n{\"node\":\"<b>\"")
@@ -105,7 +105,7 @@ class StatusPageTest {
    * different page.
    */
   @Test
-  void statusJsonCarriesSameVersionAsHtmlPage() throws IOException {
+  void statusJsonIdentifiesCurrentVersionOfHtmlPage() throws IOException {
     Matcher edition =
         Pattern.compile("data-page=\"([^\"]+)\"").matcher(sendRequest("GET /", "Host: lb1"));
 
@@ -134,7 +134,7 @@ class StatusPageTest {
   }
 
   @Test
-  void headRequestReturnsNoBodyAndSupportsGzip() throws IOException {
+  void headRequestReturnsOnlyHeadersOfPlainOrGzippedPage() throws IOException {
     String plain = sendRequest("HEAD /", "Host: lb1");
     String packed = sendRequest("HEAD /", "Host: lb1", "Accept-Encoding: gzip, br");
 

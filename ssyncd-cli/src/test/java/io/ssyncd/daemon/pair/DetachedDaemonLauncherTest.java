@@ -59,7 +59,7 @@ class DetachedDaemonLauncherTest {
   }
 
   @Test
-  void doesNotDeleteStartupLogIfTooLongOrStillInUse() throws IOException {
+  void keepsStartupLogIfTooLongToPrintOrCreatedBeforeLaunch() throws IOException {
     Path startupLog = Files.writeString(dir.resolve("ssyncd.log.start"), "x".repeat(100_000));
     background().printAndDeleteStartupOutput(startupLog, false);
     assertThat(startupLog).hasSize(100_000);

@@ -158,7 +158,7 @@ class PairModeOptionsTest {
   }
 
   @Test
-  void savedOptionsRoundTripAndCorruptFileIsRejected() throws Exception {
+  void readsBackSavedOptionsUnlessFileIsCorrupt() throws Exception {
     TreeMap<String, MemberAddress> members = new TreeMap<>();
     members.put("lb.1", new MemberAddress("::1", 7777, false));
     members.put("lb2", new MemberAddress("10.0.0.2", 9999, false));

@@ -109,7 +109,7 @@ class ExamplesTest {
   }
 
   @Test
-  void packagedConfigurationIsValidWithNodeNameAndAllLinesUncommented() throws Exception {
+  void packagedConfigurationStaysValidWhenAllSettingsAreUncommented() throws Exception {
     Path dir = Files.createDirectory(etc.resolve("packaged"));
     Authority.create(dir, "ssyncd").issue("lb1", 825, dir);
     String text = Files.readString(PACKAGED);
@@ -138,7 +138,7 @@ class ExamplesTest {
     "vip-follows-leader-no-pound.conf, false",
     "leadership-follows-vip.conf, true"
   })
-  void ssyncdSettingsInKeepalivedExampleCommentsAreValid(String file, boolean leadershipFollows)
+  void settingsQuotedInKeepalivedExamplesAreValid(String file, boolean leadershipFollows)
       throws Exception {
     Path keepalived = Path.of("..", "deploy", "keepalived", file);
     String promotion =

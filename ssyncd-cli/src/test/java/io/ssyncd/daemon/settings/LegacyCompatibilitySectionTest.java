@@ -43,7 +43,7 @@ class LegacyCompatibilitySectionTest {
   }
 
   @Test
-  void readsLegacyListenerAndWarnsAboutPlainText() throws Exception {
+  void warnsThatConfiguredLegacyListenerIsUnencrypted() throws Exception {
     Settings settings =
         read("legacy { listen = \"127.0.0.1:7779\", allow = [\"10.0.0.2\", \"10.1.0.0/16\"] }");
     assertThat(settings.legacy().listen().orElseThrow().getPort()).isEqualTo(7779);

@@ -94,7 +94,7 @@ class NftSectionTest {
   }
 
   @Test
-  void nftReplicationFailsToStartWhenNoMapsAreConfigured() throws Exception {
+  void openingNftEndpointFailsWhenNoMapsAreConfigured() throws Exception {
     NftEndpoints endpoints = read("").kind(NftEndpoints.class);
     assertThatThrownBy(() -> endpoints.open(new Feed(Kind.NFT, "*")))
         .hasMessageStartingWith("nft.maps must list");

@@ -303,7 +303,7 @@ class SettingsFileTest {
   }
 
   @Test
-  void unencryptedTrafficWarningSuggestsKeyFileOnlyIfUnset() throws Exception {
+  void plainTextWarningSuggestsKeyFileOnlyIfNoneIsConfigured() throws Exception {
     Path key = Files.writeString(dir.resolve("key"), "0123456789abcdef".repeat(2));
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
     String without = MINIMAL_CONFIG.replace("127.0.0.1", "10.0.0.1");

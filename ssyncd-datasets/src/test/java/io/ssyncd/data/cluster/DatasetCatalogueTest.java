@@ -70,7 +70,7 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void clockJumpOfOneYearPrunesOnlyOneSnapshot() {
+  void clockJumpOfOneYearDoesNotExpireAllOlderSnapshots() {
     assertThat(
             new SnapshotRetention(0, 3, 0, 0)
                 .selectSnapshotsToKeep(

@@ -13,7 +13,7 @@ class DatasetSnapshotResponseTest {
       new Generation(new DatasetSnapshot(new GenerationName(7, 2), "id", 0), 1, 2, 3);
 
   @Test
-  void decodesOldResponseThatLacksUnreplicatedPartsFlag() throws IOException {
+  void decodesOldResponseWithoutFlagForUnreplicatedMounts() throws IOException {
     byte[] response = DatasetCodec.encodeWithFormatByte(out -> DatasetCodec.write(out, NEWEST));
 
     assertThat(DatasetSnapshotResponse.decode(response))
@@ -21,7 +21,7 @@ class DatasetSnapshotResponseTest {
   }
 
   @Test
-  void encodesUnreplicatedPartsFlagLastForBackwardCompatibility() throws IOException {
+  void encodesNewFieldLastSoOlderMembersCanReadResponse() throws IOException {
     DatasetSnapshotResponse result = new DatasetSnapshotResponse(NEWEST, true);
 
     assertThat(DatasetCodec.readGeneration(DatasetCodec.openMessageForReading(result.encode())))

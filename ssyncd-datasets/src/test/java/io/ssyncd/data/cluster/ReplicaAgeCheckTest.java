@@ -110,7 +110,7 @@ class ReplicaAgeCheckTest {
   }
 
   @Test
-  void singleLongSnapshotGapDoesNotRaiseMaximumReplicaAge() {
+  void replicaAgeLimitDoesNotGrowAfterOneLateSnapshot() {
     confirmUnchangedAt(0, 60, 3600);
     assertThat(readinessAt(3680)).isEqualTo(NOT_READY);
   }

@@ -98,7 +98,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void snapshotReportsChangedBytesAfterEditsButNotAfterFailover() throws IOException {
+  void snapshotCountsEditsButNotFailoverAsChangedBytes() throws IOException {
     b.goLive(1);
     b.driver.makeUnavailableToApplications(EPOCH);
     assertThat(b.driver.takeSnapshot(generation(2), generation(1))).isZero();

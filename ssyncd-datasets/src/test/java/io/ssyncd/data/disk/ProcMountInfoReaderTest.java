@@ -9,7 +9,7 @@ class ProcMountInfoReaderTest {
   private static final String SLAVE = "310 209 254:0 / / rw shared:150 master:1 - ext4 /dev/vda rw";
 
   @Test
-  void detectsWhenSandboxHidesMountsFromHost() {
+  void detectsWhenHostCannotSeeMountsMadeInSandbox() {
     assertThat(ProcMountInfoReader.areMountsHiddenFromHost(HOST, HOST)).isFalse();
     assertThat(ProcMountInfoReader.areMountsHiddenFromHost(SLAVE, HOST)).isTrue();
     assertThat(ProcMountInfoReader.areMountsHiddenFromHost(SLAVE, SLAVE)).isFalse();

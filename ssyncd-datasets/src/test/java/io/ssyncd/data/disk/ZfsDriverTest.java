@@ -138,7 +138,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void usesEarlierCommonSnapshotInsteadOfFullCopy() throws IOException {
+  void pullsIncrementallyFromOlderSnapshotIfLeaderLostLatestCommonOne() throws IOException {
     createAndReplicateChildren("p");
     a.snapshot(3);
     b.pull(a, 3);
@@ -168,7 +168,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void replicatesMountPointAndKeepsThirdPartySnapshots() throws IOException {
+  void failoverMountsDatasetAtMountPointSetOnOldLeader() throws IOException {
     Path elsewhere = b.host.mountPoint().resolve("elsewhere");
     a.driver.makeUnavailableToApplications(EPOCH);
     a.zfs("set", "mountpoint=" + elsewhere, a.set.liveLocation());
@@ -205,7 +205,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void keepsAndReportsSnapshotHeldByAnotherToolDuringReceive() throws IOException {
+  void pullFailsRatherThanDestroySnapshotHeldByAnotherTool() throws IOException {
     a.write("large", "y".repeat(LARGE));
     a.snapshot(2);
     b.duringStream =
@@ -221,7 +221,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void fullCopyKeepsZfsPropertiesAndFailsIfPreservedCopiesAccumulate() throws IOException {
+  void refusesAnotherFullCopyUntilOperatorDropsAPreservedCopy() throws IOException {
     b.zfs("set", "my:backup=two words", replicaNameOnB());
     for (int number = 2; number <= 3; number++) {
       a.snapshot(number);
@@ -365,7 +365,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverPreservesManualWritesToChildDatasetAfterInterruptedTransfer() throws IOException {
+  void failoverPreservesManualWritesToChildAfterInterruptedTransfer() throws IOException {
     createAndReplicateChildren("p");
     a.snapshot(3);
     assertThatThrownBy(() -> b.pull(a, 3, request -> request.path().isEmpty()))
@@ -379,7 +379,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverPreservesManualWritesToNewChildDatasetOfInterruptedTransfer() throws IOException {
+  void failoverPreservesManualWritesToNewChildAfterInterruptedTransfer() throws IOException {
     a.zfs("create", a.set.liveLocation() + "/new");
     a.snapshot(2);
     String id =
@@ -412,7 +412,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void pruningTurnsNewestSnapshotIntoPreservedCopy() throws IOException {
+  void pruningPreservesNewestSnapshotInsteadOfDestroyingIt() throws IOException {
     a.write("text", "two");
     a.driver.takeSnapshot(generation(2), generation(1));
 
@@ -425,7 +425,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void rejectsDestructiveZfsCommandsWithoutSafeToDeleteProof() {
+  void refusesDestructiveZfsCommandsThatSkipTheSafetyCheck() {
     ZfsOrBtrfsCommandRunner zfs = new ZfsOrBtrfsCommandRunner(List.of("false"));
     for (String command :
         List.of("destroy -r a", "rollback a@b", "receive -A a", "receive -uF a", "recv -u -F a")) {

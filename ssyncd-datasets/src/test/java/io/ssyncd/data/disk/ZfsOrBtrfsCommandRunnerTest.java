@@ -57,7 +57,7 @@ class ZfsOrBtrfsCommandRunnerTest {
   }
 
   @Test
-  void refusesToDestroyDataWhenSafetyCheckFails() throws IOException {
+  void refusesToDeleteDataThatIsNotProvenSafeToDelete() throws IOException {
     ZfsOrBtrfsCommandRunner program = script("rwx------", "touch \"$0.ran\"");
     DatasetSnapshot first = new DatasetSnapshot(new GenerationName(7, 1), "a", 0);
     DatasetSnapshot second = new DatasetSnapshot(new GenerationName(7, 2), "b", 0);

@@ -21,7 +21,7 @@ class AlreadyPublishedLocalEditsTest {
   private static final List<String> MEMBERS = List.of("a", "b", "c");
 
   @Test
-  void rollbackSavesConflictCopyOnEveryMemberThatMadeTheEdit(@TempDir Path directory)
+  void rollbackSavesConflictCopyOnEachMemberWithIdenticalEdit(@TempDir Path directory)
       throws Exception {
     try (FilesCluster cluster = new FilesCluster(directory, false, "a", "b", "c").start()) {
       cluster.editAndPublish("a", "index", "hello");

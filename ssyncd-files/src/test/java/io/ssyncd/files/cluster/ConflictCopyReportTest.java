@@ -70,7 +70,7 @@ class ConflictCopyReportTest {
   }
 
   @Test
-  void reportDescribesRolledBackChmodAndDeletionWithoutMentioningCopy() {
+  void reportMentionsNoConflictCopyForUndoneChmodOrDeletion() {
     OverwrittenLocalEdit.Cause cause = OverwrittenLocalEdit.Cause.ROLLED_BACK;
     List<OverwrittenLocalEdit> undone =
         List.of(

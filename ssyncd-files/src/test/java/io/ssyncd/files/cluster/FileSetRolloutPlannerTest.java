@@ -96,7 +96,7 @@ class FileSetRolloutPlannerTest {
   }
 
   @Test
-  void leaderDropsVersionWhenAnyMemberRejectsIt() {
+  void abortsRolloutWhenAnyMemberRejectsStagedVersion() {
     setStagingProgress("lb1", FileSetRolloutStepProgress.State.READY, "");
     setStagingProgress("lb2", FileSetRolloutStepProgress.State.REFUSED, "line 3 is bad");
     assertThat(

@@ -164,7 +164,7 @@ class FileSetVersionHistoryTest {
   }
 
   @Test
-  void reportsCorruptEntriesAsMalformedAndThrowsOnNewerFormat() {
+  void skipsCorruptLogEntryButThrowsOnNewerFormat() {
     byte[] good = stageEntry(0, "a").encode().toArray();
     byte[] cut = Arrays.copyOf(good, good.length - 1);
     assertThat(table.apply(1, cut)).isEqualTo(Outcome.MALFORMED);

@@ -100,7 +100,7 @@ class FileSetsTest {
   }
 
   @Test
-  void acceptsOperatorRequestAfterThousandsOfWorkerWakeUps() throws Exception {
+  void burstOfWorkerWakeUpsDoesNotCrowdOutOperatorRequest() throws Exception {
     startCluster(false, "a", "b", "w");
     FileSetWorker local = cluster.sets("b").localFileSetsOrThrow().workersByName().get(SET);
     CompletableFuture<Void> burstIsOver = new CompletableFuture<>();
@@ -210,7 +210,7 @@ class FileSetsTest {
   }
 
   @Test
-  void rollbackCreatesNoConflictCopyOfUneditedFiles() throws Exception {
+  void rollbackOfRepublishedVersionCreatesNoConflictCopy() throws Exception {
     startCluster(false, "a", "b");
     cluster.editAndPublish("a", "index", "hello");
     FileSetVersion bad = cluster.editAndPublish("a", "index", "crash b");
@@ -295,7 +295,7 @@ class FileSetsTest {
   }
 
   @Test
-  void memberReloadsServiceOnceAfterLosingItsStateDirectory() throws Exception {
+  void reloadsServiceOnlyOnFirstRestartAfterLosingStateDirectory() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -351,7 +351,7 @@ class FileSetsTest {
    * the live version.
    */
   @Test
-  void retriesRejectedPublishAfterFilesChangeAgain() throws Exception {
+  void retriesRejectedEditOnceAnotherVersionHasGoneLive() throws Exception {
     startCluster(true, "a", "b");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
@@ -512,7 +512,7 @@ class FileSetsTest {
   }
 
   @Test
-  void publishesFilesWhileNewLeaderIsWritingSessionsToPound() throws Exception {
+  void publishingDoesNotWaitForNewLeaderToWriteSessions() throws Exception {
     CountDownLatch taken = new CountDownLatch(1);
     cluster = new FilesCluster(directory, false, "a", "b", "c");
     cluster.nodes.hosts.get("a").prepare(TestCluster.F1).gate = taken;
@@ -526,7 +526,7 @@ class FileSetsTest {
   }
 
   @Test
-  void autoPublishesEditsAndWarnsWhileVersionHasOnlyOneCopy() throws Exception {
+  void warnsWhileOnlyOneMemberHoldsThePublishedVersion() throws Exception {
     startCluster(true, "a", "b", "w");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
@@ -544,7 +544,7 @@ class FileSetsTest {
   }
 
   @Test
-  void restartedMemberKeepsOldFilesIfItRejectsCurrentVersion() throws Exception {
+  void restartedMemberKeepsOldFilesIfCurrentVersionFailsItsCheck() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -560,7 +560,7 @@ class FileSetsTest {
   }
 
   @Test
-  void dryRunPublishChangesNoFilesAndEarlierVersionCanBeRepublished() throws Exception {
+  void canRepublishEarlierVersionAfterDryRunPublish() throws Exception {
     startCluster(false, "a", "b", "c");
     FileSetVersion first = cluster.editAndPublish("a", "index", "one");
     cluster.editAndPublish("a", "index", "two");
@@ -592,7 +592,7 @@ class FileSetsTest {
    * new version.
    */
   @Test
-  void earlierDryRunDoesNotBlockInstallingSameFilesFromPeer() throws Exception {
+  void installsPeerVersionIdenticalToEarlierLocalDryRun() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "one");
     cluster.awaitConvergence(List.of("a", "b", "c"));

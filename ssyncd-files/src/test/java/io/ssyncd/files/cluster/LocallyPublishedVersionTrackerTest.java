@@ -58,7 +58,7 @@ class LocallyPublishedVersionTrackerTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void keepsEditMadeBetweenCrashDuringPublishAndRestart(boolean anotherVersionFollows)
+  void keepsEditMadeWhilePublisherWasDownAfterCrash(boolean anotherVersionFollows)
       throws Exception {
     proposeOnBAndCrash("second", State.PROVEN);
     cluster.host("b").edit("index", "first");
@@ -72,7 +72,7 @@ class LocallyPublishedVersionTrackerTest {
   }
 
   @Test
-  void restartedPublisherSavesConflictCopyIfItsVersionWasRolledBack() throws Exception {
+  void savesConflictCopyIfVersionWasRolledBackWhilePublisherWasDown() throws Exception {
     proposeOnBAndCrash("crash c", State.BACK);
     cluster.host("b").edit("index", "later");
     cluster.restart("b");

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class RecentRecordChangeDetectorTest {
   @Test
-  void reportsRecordsAsChangingForOneSecondAfterSessionChange(@TempDir Path directory)
+  void reportsRecentChangeForOneSecondAfterSessionIsAdded(@TempDir Path directory)
       throws Exception {
     try (FilesCluster cluster = new FilesCluster(directory, false, "a").start()) {
       AtomicLong nanos = new AtomicLong();

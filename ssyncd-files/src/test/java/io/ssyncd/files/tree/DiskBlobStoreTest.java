@@ -101,7 +101,7 @@ class DiskBlobStoreTest {
 
   /** A power loss can leave a pack file truncated or corrupt. */
   @Test
-  void damagedPackFileNeverReturnsWrongDataAndCanBeRewritten() throws Exception {
+  void reportsBlobsAsMissingWhenTheirPackFileIsDamaged() throws Exception {
     byte[] other = {1, 2, 3};
     putBatch(List.of(other, KEY));
     Path pack = onlyFile();
@@ -153,7 +153,7 @@ class DiskBlobStoreTest {
   }
 
   @Test
-  void blobWrittenByAnotherInstanceSurvivesFirstPruneButNotSecond() throws Exception {
+  void deletesBlobAddedByAnotherStoreOnlyOnSecondPrune() throws Exception {
     assertThat(blobs.has(HASH)).isFalse();
     new DiskBlobStore(dir.resolve("blobs"), 0).put(HASH, new ByteArrayInputStream(KEY));
     blobs.retainOnly(List.of());

@@ -220,7 +220,7 @@ class DiskFileSetTreeTest {
    * version replaces it.
    */
   @Test
-  void conflictCopyReceivesWritesToOpenFileThatVersionReplaced() throws Exception {
+  void writesGoToConflictCopyAfterOpenFileIsReplaced() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);
     try (OutputStream writer =
         Files.newOutputStream(two.etc.resolve("a"), StandardOpenOption.APPEND)) {
@@ -289,7 +289,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void refusesWorldWritableDirectoryWithStickyBit() throws Exception {
+  void refusesToPublishWorldWritableDirectoryWithStickyBit() throws Exception {
     one.write("tmp/a", "1");
     Files.setAttribute(one.etc.resolve("tmp"), "unix:mode", 01777);
     assertRefused(RefusalReason.UNSAFE, "tmp has the sticky bit", one::collect);
@@ -341,7 +341,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void rejectsEscapingSymlinkAndOversizedFileAndNamesThemInError() throws Exception {
+  void publishErrorNamesEscapingSymlinkOrOversizedFile() throws Exception {
     one.link("out", "/etc/passwd");
     assertRefused(RefusalReason.UNSAFE, "out links to /etc/passwd", one::collect);
     Files.delete(one.etc.resolve("out"));
@@ -390,7 +390,7 @@ class DiskFileSetTreeTest {
 
   /** An owner with a different local name would appear as a local edit in the next scan. */
   @Test
-  void rejectsVersionIfNumericOwnerHasUserNameOnThisHost() throws Exception {
+  void rejectsVersionIfOwnerIsBareUidOfNamedLocalUser() throws Exception {
     assumeTrue("root".equals(System.getProperty("user.name")), "only root gives files away");
     TreeEntry entry = one.write("a.cfg", "1").collect().entries().get(0);
     TreeEntry numbered =
@@ -446,7 +446,7 @@ class DiskFileSetTreeTest {
 
   /** Deployments and manual rollbacks often rename a prepared directory into place. */
   @Test
-  void replacingFileSetDirectoryCountsAsLocalEdit() throws Exception {
+  void renamingAnotherDirectoryIntoPlaceCountsAsLocalEdit() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);
     Path older = two.etc.resolveSibling("older");
     ExternalCommand.run(List.of("cp", "-a", two.etc.toString(), older.toString())).assertSuccess();
@@ -465,7 +465,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void canDiscardStagedVersionAndLaterReinstallOlderVersion() throws Exception {
+  void installsNewerAndOlderVersionsAfterDiscardingStagedOne() throws Exception {
     Manifest first = one.write("a", "1").collect();
     two.applyVersion(7, first, one);
     Manifest second = one.write("a", "2").collect();

@@ -65,7 +65,7 @@ class FileSetWatcherTest {
   }
 
   @Test
-  void scanIsDueAfterQuietPeriodWithoutFileChanges() throws Exception {
+  void scanIsDueOnceFilesHaveStoppedChanging() throws Exception {
     Files.createFile(dir.resolve("a"));
     awaitChange();
     Files.createFile(dir.resolve("b"));
@@ -105,7 +105,7 @@ class FileSetWatcherTest {
   }
 
   @Test
-  void periodicScanIsDueWithoutEvents() {
+  void scansPeriodicallyEvenIfNoFileChanges() {
     assertThat(watch.areAllDirectoriesWatched()).isTrue();
     advanceClock(Duration.ofSeconds(55));
     assertThat(watch.isScanDue()).isFalse();
@@ -167,7 +167,7 @@ class FileSetWatcherTest {
   }
 
   @Test
-  void countsEventOverflowAndSchedulesScan() throws Exception {
+  void schedulesScanWhenFileEventQueueOverflows() throws Exception {
     for (int i = 0; i < 5_000; i++) {
       Files.createFile(dir.resolve("f" + i));
     }

@@ -88,7 +88,7 @@ class SimulatedPoundReceiveBufferTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0x80, 0xab, 0xff})
-  void simulatedPoundCrashesOnPartialFrameWithLengthByteOver127(int low) {
+  void partialFrameCrashesPoundIfALengthByteExceeds127(int low) {
     assertThatThrownBy(() -> appendAndParse(Arrays.copyOf(withByte(WRITE, 3, low), 30)))
         .isInstanceOf(PoundCrashException.class);
     assertThatThrownBy(
@@ -99,7 +99,7 @@ class SimulatedPoundReceiveBufferTest {
   }
 
   @Test
-  void acceptsCompleteFrameWhenLengthFieldIsTooSmall() throws PoundCrashException {
+  void acceptsCompleteFrameWhoseHeaderUnderstatesItsLength() throws PoundCrashException {
     assertThat(appendAndParse(withByte(WRITE, 3, 0))).hasSize(1);
     assertThat(appendAndParse(withByte(WRITE, 3, 5))).hasSize(1);
     assertThat(appendAndParse(withByte(WRITE, 3, 0xff))).hasSize(1);
@@ -145,7 +145,7 @@ class SimulatedPoundReceiveBufferTest {
   }
 
   @Test
-  void manyFramesInManyPiecesDoNotGrowTheBuffer() throws PoundCrashException {
+  void parsesLongStreamOfFramesWithoutBufferOverflow() throws PoundCrashException {
     byte[] many = new byte[WRITE.length * 5_000];
     for (int i = 0; i < 5_000; i++) {
       System.arraycopy(WRITE, 0, many, i * WRITE.length, WRITE.length);

@@ -312,7 +312,7 @@ class AtomixGuardsTest {
 
   @Tag("long")
   @Test
-  void replacesClientSessionThatExpiredDuringPartition() throws Exception {
+  void opensNewRaftClientSessionIfOldOneExpiredDuringPartition() throws Exception {
     AtomixTuning shortTimeouts =
         new AtomixTuning(
             AtomixTuning.MIN_SEGMENT_BYTES,

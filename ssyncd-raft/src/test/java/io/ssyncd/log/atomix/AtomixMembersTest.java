@@ -136,7 +136,7 @@ class AtomixMembersTest extends MembersContract {
 
   @Tag("long")
   @Test
-  void quorumAfterRestartUsesLatestMembership() throws Exception {
+  void addedMemberStillCountsTowardsQuorumSizeAfterRestart() throws Exception {
     try (LogCluster cluster =
         new LogCluster(clusterDirectory, 3, this::create, this::kill).startAll()) {
       LogConfig newcomer = cluster.newMemberConfig("m4", "m1");

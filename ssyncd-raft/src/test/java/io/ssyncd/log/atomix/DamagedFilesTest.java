@@ -285,7 +285,7 @@ class DamagedFilesTest {
   }
 
   @Test
-  void startsAfterDamagedMetaFileIsRenamedAsErrorSuggests() throws Exception {
+  void startSucceedsOnceOperatorRenamesDamagedMetaFile() throws Exception {
     Path dataDirectory = copy(0);
     Path meta = dataDirectory.resolve("ssyncd.meta");
     Files.write(meta, new byte[16]);

@@ -168,7 +168,7 @@ class MemberMessagesTest {
 
   /** This encoding is stored on disk as well as sent over the network. */
   @Test
-  void encodingOfLastLogTermAndIndexMatchesGoldenBytes() {
+  void lastLogEntryPositionMatchesGoldenBytes() {
     assertWireFormat(
         new LastEntry(8, 1234),
         "0000000000000008" + "00000000000004d2",

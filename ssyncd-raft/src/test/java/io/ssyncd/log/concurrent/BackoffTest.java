@@ -35,7 +35,7 @@ class BackoffTest {
   }
 
   @Test
-  void zeroInitialDelayGrowsIfIncrementIsConfigured() {
+  void delayGrowsFromZeroIfIncrementIsConfigured() {
     Backoff fromZero = new Backoff(Duration.ZERO, ofMillis(1_000), ofMillis(100));
 
     assertThat(nextMillis(fromZero, 5)).containsExactly(0L, 100L, 300L, 700L, 1_000L);

@@ -73,7 +73,7 @@ class AtomicFileTest {
   }
 
   @Test
-  void replacingWithPermissionsFailsIfTemporaryFileIsASymlink() throws IOException {
+  void replaceWithPermissionsRejectsSymlinkAsTemporaryFile() throws IOException {
     Files.createSymbolicLink(temporary, file);
     assertThatThrownBy(() -> AtomicFile.replaceWithPermissions(file, temporary, NEW, "rw-------"))
         .isInstanceOf(FileAlreadyExistsException.class);

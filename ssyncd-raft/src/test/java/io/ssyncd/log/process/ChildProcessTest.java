@@ -45,7 +45,7 @@ class ChildProcessTest {
   }
 
   @Test
-  void childLosesSystemdVariablesOnlyIfDescendantTrackingIsEnabled() throws Exception {
+  void unsetsSystemdEnvironmentOnlyIfDescendantsAreTracked() throws Exception {
     ProcessLauncher launcher =
         shell("echo $WATCHDOG_USEC").withEnvironmentVariable("WATCHDOG_USEC", "1");
     try (ChildProcess untracked = launcher.start();

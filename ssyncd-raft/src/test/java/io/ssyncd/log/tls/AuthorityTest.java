@@ -13,7 +13,7 @@ class AuthorityTest {
   @TempDir Path dir;
 
   @Test
-  void issuesCertificatesAfterReopeningAndNeverOverwritesFiles() throws Exception {
+  void reopenedCaIssuesCertificatesWithoutOverwritingFiles() throws Exception {
     Path home = dir.resolve("tls");
     Authority.create(home, "prod_x").issue("lb1", 30, home);
     Authority again = Authority.open(home);

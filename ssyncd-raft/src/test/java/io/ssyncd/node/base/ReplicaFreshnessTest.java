@@ -19,7 +19,7 @@ class ReplicaFreshnessTest {
   @TempDir Path directory;
 
   @Test
-  void startWithoutAQuorumDoesNotResetTheReplicaAge() throws Exception {
+  void daemonRestartWithoutQuorumDoesNotResetReplicaAge() throws Exception {
     FileTime yesterday = FileTime.from(Instant.now().minus(Duration.ofDays(1)));
     Files.write(directory.resolve("current"), new byte[0]);
     Files.setLastModifiedTime(directory.resolve("current"), yesterday);

@@ -25,7 +25,7 @@ class ForwardedSessionWriteThrottleTest {
   }
 
   @Test
-  void doesNotThrottleWritesToProxyThatGetsOnlyHealthChecks() {
+  void doesNotThrottleForwardedSessionsIfProxyIsNearlyIdle() {
     assertThat(writesOfAnHourOfProbes(1)).isEqualTo(360);
   }
 

@@ -109,7 +109,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void successfulWriteOfOneTableKeepsWarningAboutAnotherTable() {
+  void partialWriteWarningPersistsUntilEveryFailedTableIsWritten() {
     completeWrite(true, missingTableReport("T", 1), missingTableReport("U", 1));
     completeWrite(false, missingTableReport("U", 0));
     assertThat(warnings()).containsExactly("sink-partial");
@@ -151,7 +151,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void writeCommandAndFailoverWriteBothSucceedIfTheyOverlap() throws Exception {
+  void overlappingOperatorAndPromotionWritesBothSucceed() throws Exception {
     CountDownLatch first = new CountDownLatch(1);
     CountDownLatch second = new CountDownLatch(1);
     pound.gate = first;
@@ -211,7 +211,7 @@ class LocalFeedTest {
    * in between must still update the sink state.
    */
   @Test
-  void operatorsWriteToPoundSucceedsAfterPromotionAbortedItsWrite() {
+  void operatorsWriteUpdatesStatusAfterPromotionWriteWasAborted() {
     assertThat(write(feed, () -> false, FeedWriter.WriteTrigger.PROMOTION).result())
         .failsWithin(AWAIT_TIMEOUT);
     assertThat(state()).isEqualTo("IDLE");

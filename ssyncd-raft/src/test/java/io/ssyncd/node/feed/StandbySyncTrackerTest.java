@@ -45,7 +45,7 @@ class StandbySyncTrackerTest {
   }
 
   @Test
-  void standbyReportsLagBeforeFirstWriteAndAfterProxyLosesItsSessions() throws Exception {
+  void standbyReportsLagWhileItsProxyLacksReplicatedSessions() throws Exception {
     long later = System.nanoTime() + LONG.multipliedBy(2).toNanos();
     assertThat(feed.countLogEntriesNotYetWrittenToSink()).isEqualTo(1);
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isTrue();

@@ -24,7 +24,7 @@ class UnwrittenRecordEstimatorTest {
   }
 
   @Test
-  void backlogContainsAllRecordsBeforeFirstWrite() {
+  void allRecordsCountAsUnwrittenBeforeFirstWrite() {
     assertThat(readinessAt(0).backlog()).isEqualTo(TOTAL);
     assertThat(readinessAt(0).estimate()).isEqualTo(Duration.ofSeconds(10));
     assertThat(backlog.readiness(0, OptionalLong.empty(), 0)).isEqualTo(Readiness.READY);
@@ -53,7 +53,7 @@ class UnwrittenRecordEstimatorTest {
   }
 
   @Test
-  void largeBacklogIsReportedImmediatelyAndSmallOneOnlyIfItPersists() {
+  void smallBacklogAffectsReadinessOnlyIfItPersists() {
     write(0, 0);
     backlog.addChangedRecordCount(6_000);
     assertThat(readinessAt(0)).isEqualTo(Readiness.READY);

@@ -67,7 +67,7 @@ class FeedIntakeTest {
   }
 
   @Test
-  void overflowedQueueDelaysResyncUntilEnoughBytesAreFree() {
+  void resyncAfterOverflowWaitsUntilQueueHasEnoughFreeSpace() {
     FeedIntake intake = intake(Feed.RECENT, FeedIntake.MAX_KEYS);
     int taken = 0;
     while (taken < 10_000 && intake.offer(entry(taken, RecentEntry.MAX_STAMPS))) {

@@ -33,7 +33,7 @@ class VipHoldDownTest {
   }
 
   @Test
-  void brieflyHeldVipNeitherCountsAsStableNorTriggersHoldDown() {
+  void holdingVipBrieflyDoesNotTriggerHoldDown() {
     assertThat(updateAndCheckStable(true, 0)).isFalse();
     assertThat(updateAndCheckStable(false, 30)).isFalse();
     assertThat(updateAndCheckStable(false, 200)).isFalse();
@@ -43,7 +43,7 @@ class VipHoldDownTest {
   }
 
   @Test
-  void vipThatReturnsQuicklyCountsAsStableOnlyAfterHoldDownPeriod() {
+  void quicklyRegainedVipCountsAsStableOnlyAfterHoldDownPeriod() {
     assertThat(updateAndCheckStable(true, 0)).isFalse();
     assertThat(updateAndCheckStable(true, 100)).isTrue();
     assertThat(updateAndCheckStable(false, 1_000)).isFalse();

@@ -93,7 +93,7 @@ class DigestComparisonTest {
   }
 
   @Test
-  void reportsNoDigestBeforeFirstStateComparison() {
+  void reportHasNoDigestIfNoMemberHasComputedOne() {
     DigestReport report =
         DigestComparison.of(List.of(new ReportedDigest("a", true, true, null)), 0);
     assertThat(report.index()).isZero();

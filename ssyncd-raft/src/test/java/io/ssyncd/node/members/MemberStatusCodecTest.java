@@ -104,7 +104,7 @@ class MemberStatusCodecTest {
   }
 
   @Test
-  void farmHealthDecodesAsGoodIfAbsentAndUnavailableIfUnknown() {
+  void unknownFarmProblemTypeDecodesAsUnavailable() {
     byte[] bytes = MemberStatusCodec.encode(statusMessage(0));
     assertThat(MemberStatusCodec.decode(bytes).health()).isEqualTo(FarmHealth.GOOD);
     byte[] reasonOfANewerOne = {1, 6, 0, 3, 99, 'f', '1'};

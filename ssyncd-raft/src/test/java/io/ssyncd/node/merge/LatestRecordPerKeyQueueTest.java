@@ -9,7 +9,7 @@ class LatestRecordPerKeyQueueTest {
   private final LatestRecordPerKeyQueue outbox = new LatestRecordPerKeyQueue(2);
 
   @Test
-  void aFullOutboxRefusesNewKeysButStillUpdatesQueuedOnes() {
+  void fullQueueRejectsNewKeysButUpdatesQueuedOnes() {
     assertThat(outbox.put(session("a", 1))).isTrue();
     assertThat(outbox.put(session("b", 1))).isTrue();
     assertThat(outbox.put(session("c", 1))).isFalse();

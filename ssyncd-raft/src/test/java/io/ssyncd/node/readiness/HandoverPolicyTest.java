@@ -33,7 +33,7 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void leaderHandsOverToReadyMemberEvenIfItsBacklogShrinks() {
+  void leaderHandsOverEvenIfItIsMakingProgressRestoringSessions() {
     HandoverPolicy policy = policy(true);
     policy.recordOwnReadinessAndRole(member(FILLING, READY), true, 0);
     assertThat(policy.wouldHandOverIfProblemsPersist(GOOD)).isTrue();
@@ -54,14 +54,14 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void leaderDoesNotHandOverIfRestoreIsAlmostFinished() {
+  void leaderDoesNotHandOverIfItHasRestoredAlmostAllSessions() {
     Readiness almost = Readiness.catchingUp("filling", 100, Duration.ofMillis(20));
 
     assertThat(leaderWith(member(almost, READY), true).shouldHandOverNowTo(GOOD)).isFalse();
   }
 
   @Test
-  void leaderWithBacklogDoesNotHandOverIfSuccessorDisabledStandbySync() {
+  void leaderStillRestoringSessionsRejectsSuccessorWithoutStandbySync() {
     MemberReadiness onPromotion = member(FILLING.asDeliberateLimitation(), READY);
 
     assertThat(leaderWith(member(FILLING, READY), true).shouldHandOverNowTo(onPromotion)).isFalse();
@@ -69,7 +69,7 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void withoutTrackFileLeaderHandsOverOnlyIfRunningPoundSendsNoEvents() {
+  void withoutTrackFileHandsOverOnlyIfPoundSendsNoSessionEvents() {
     assertThat(leaderWith(member(DEAD, READY), false).shouldHandOverNowTo(GOOD)).isFalse();
     assertThat(leaderWith(member(DEAF, READY), false).shouldHandOverNowTo(GOOD)).isTrue();
   }

@@ -93,7 +93,7 @@ class MemberReadinessRankingTest {
   }
 
   @Test
-  void successorStaysEligibleIfItsProblemIsOperatorIntendedOrClusterWide() {
+  void intentionalOrClusterWideProblemDoesNotDisqualifySuccessor() {
     MemberReadiness planned =
         member(DEAD.asDeliberateLimitation(), FILLING.asDeliberateLimitation());
 

@@ -47,7 +47,7 @@ class LeaderChangeHistoryTest {
   }
 
   @Test
-  void ignoresReelectedLeadersStatusFromPreviousTerm() {
+  void statusFromPreviousTermDoesNotMarkFailoverAsComplete() {
     observe("a", 1, NodeState.INGESTING);
     observe("a", 2, NodeState.INGESTING);
     assertThat(changes.newestFirst().get(0).ingestingMs()).isNull();

@@ -168,7 +168,7 @@ class TrackFileValuePolicyTest {
   }
 
   @Test
-  void unreadyLeaderTemporarilyLeavesVipToHealthierMember() {
+  void unreadyLeaderTemporarilyYieldsVipToHealthierMember() {
     NodeConfig.Gate strict = NodeConfig.Gate.STRICT;
     assertThat(trackValueWithProblem(strict, 100, ReadinessRank.BEST, false, SECOND)).isEqualTo(50);
     assertThat(trackValueWithProblem(strict, 100, ReadinessRank.BEHIND, true, SECOND))
@@ -214,7 +214,7 @@ class TrackFileValuePolicyTest {
   }
 
   @Test
-  void memberThatServedWithoutAQuorumKeepsTheVipUntilItLeads() {
+  void followerThatServedClientsWithoutQuorumMayKeepVip() {
     TrackFileValuePolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus following = log(Role.FOLLOWER, "b", true);
     assertThat(policy.trackValueForRoleAndQuorum(FOLLOWER, following, true, false, SECOND).value())

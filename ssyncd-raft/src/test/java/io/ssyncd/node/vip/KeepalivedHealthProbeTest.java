@@ -48,7 +48,7 @@ class KeepalivedHealthProbeTest {
   }
 
   @Test
-  void fullVrrpReceiveQueueAtStartupCountsAsKeepalivedHang() {
+  void reportsKeepalivedAsHungIfVrrpQueueIsFullAtStartup() {
     assertThat(problemAfterPolls(212_992)).contains("keepalived is hung");
   }
 }

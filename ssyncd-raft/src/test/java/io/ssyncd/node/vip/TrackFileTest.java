@@ -60,7 +60,7 @@ class TrackFileTest {
   }
 
   @Test
-  void strictModeKeepsKeepalivedInFaultUntilLeaderHasRestoredSessions() throws Exception {
+  void strictGateForcesVrrpFaultUntilLeaderHasRestoredSessions() throws Exception {
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
       cluster.gate = NodeConfig.Gate.STRICT;
       cluster.startAll();

@@ -45,13 +45,13 @@ class VipIneligibilityDetectorTest {
   }
 
   @Test
-  void ignoresVrrpFaultThatTheTrackFileForced() {
+  void ignoresVrrpFaultCausedByTrackFile() {
     reportState(VrrpState.FAULT, 103);
     assertThat(reasonAfterDelay(TrackFile.FORCE_FAULT)).isNull();
   }
 
   @Test
-  void reportsStoppedKeepalivedEvenWhileTrackFileForcesFault() {
+  void reportsStoppedKeepalivedEvenWhileTrackFileForcesVrrpFault() {
     reportState(VrrpState.FAULT, 103);
     obstacle = VipIneligibilityDetector.NOT_RUNNING;
     assertThat(reason(TrackFile.FORCE_FAULT, Duration.ZERO)).isNull();
@@ -71,7 +71,7 @@ class VipIneligibilityDetectorTest {
   }
 
   @Test
-  void reportsVrrpPriorityOneUntilPriorityRises() {
+  void memberIsIneligibleForVipWhileVrrpPriorityIsOne() {
     reportState(VrrpState.BACKUP, 103);
     reportState(VrrpState.BACKUP_PRIORITY, 1);
     assertThat(reasonAfterDelay(TrackFile.NOT_READY))
@@ -93,7 +93,7 @@ class VipIneligibilityDetectorTest {
   }
 
   @Test
-  void stillReportsVrrpPriorityOneForAMinuteAfterTrackFileForcesIt() {
+  void staysIneligibleForAMinuteAfterTrackFileAlsoLowersPriority() {
     reportState(VrrpState.BACKUP, 50);
     reportState(VrrpState.BACKUP_PRIORITY, 1);
     assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNotNull();

@@ -82,7 +82,7 @@ class WarningCatalogueTest {
   }
 
   @Test
-  void adviceUsesStoredPoundPidInsteadOfParsingWarningText() {
+  void adviceTakesPoundPidFromWarningFieldRatherThanText() {
     WarningCatalogue deaf = WarningCatalogue.POUND_DEAF;
     WarningField.FieldValue pid = WarningField.PID.withValue(4711);
 
@@ -102,7 +102,7 @@ class WarningCatalogueTest {
    * restore sessions from it.
    */
   @Test
-  void noQuorumAdviceSuggestsRestoringLocalReplicaOnlyIfOneExists() {
+  void quorumWarningAdvisesRestoringFromReplicaOnlyIfOneExists() {
     WarningCatalogue entry = WarningCatalogue.NO_QUORUM;
 
     assertThat(

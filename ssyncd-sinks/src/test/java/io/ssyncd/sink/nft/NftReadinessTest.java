@@ -156,7 +156,7 @@ class NftReadinessTest {
   }
 
   @Test
-  void needsNoForwardingIfAllBackendsAreLocal() throws Exception {
+  void needsNoIpForwardingIfAllBackendsAreLocal() throws Exception {
     host.run("sysctl", "-qw", "net.ipv4.ip_forward=0");
     host.run("ip", "address", "add", "10.1.0.11/32", "dev", "lo");
     assertThat(readiness().reason()).contains("net.ipv4.ip_forward");

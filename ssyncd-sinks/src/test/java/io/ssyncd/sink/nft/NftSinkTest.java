@@ -231,7 +231,7 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void reportsRecreatedMapAsEmptiedOnlyOnce() throws Exception {
+  void reportsLostElementsOnceWhenMapIsRecreated() throws Exception {
     replicateElement("10.0.0.1", 0x200, 60_000);
     write();
     kernel.add(shape(CLIENTS, "2", FieldType.IPV4_ADDR, 0));

@@ -248,7 +248,7 @@ class RealMapsTest {
   }
 
   @Test
-  void reportsNoMismatchWhenElementExpiresDuringWrite() throws Exception {
+  void writeSucceedsWhenElementsExpireDuringIt() throws Exception {
     MapShape map =
         createMap("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
     for (int i = 0; i < 20_000; i++) {

@@ -132,7 +132,7 @@ class LabelledSessionsTest extends PoundFixture {
 
   /** A session can be stored under both key formats during a rolling upgrade. */
   @Test
-  void writesNewerSessionIfReplicatedInBothServiceIdFormats() throws Exception {
+  void newerCopyWinsIfSessionExistsInBothServiceIdFormats() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
     pound.addSession(0, 0, key("anna"), 1);
@@ -157,7 +157,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void replicatesUpdatesAndDeletionsOfSessionsThatUseStableIds() throws Exception {
+  void replicatesUpdateAndExpiryOfSessionWithStableServiceId() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
     PoundEndpoint endpoint = startIngest();
@@ -194,7 +194,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void convertsSessionsBetweenConfigPositionsAndStableIds() throws Exception {
+  void convertsServiceIdsBetweenConfigPositionsAndStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
     PoundEndpoint endpoint = startIngest();
@@ -233,7 +233,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void delayedDeletionIsStillReplicatedAfterServiceIdFormatChanges() throws Exception {
+  void delayedDeletionIsStillReplicatedAfterSwitchToStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     PoundEndpoint endpoint = startIngest();
     pound.addSession(0, 0, key("anna"), 1);

@@ -189,7 +189,7 @@ class MaintenanceTest extends PoundFixture {
    * yet replicated.
    */
   @Test
-  void manuallyDisabledServiceStaysDisabledAfterAnotherWrite() throws Exception {
+  void writingSessionsDoesNotReenableManuallyDisabledService() throws Exception {
     startPound();
     PoundEndpoint leader = endpoint(ACTIVE);
     leader.learnMaintenance(Bytes.EMPTY);

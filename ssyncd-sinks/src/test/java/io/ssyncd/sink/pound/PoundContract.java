@@ -324,7 +324,7 @@ abstract class PoundContract {
   }
 
   @Test
-  void warnsWhenPoundSendsNoEventsAfterClientDisconnectsAbruptly() throws Exception {
+  void warnsIfAbruptSessionSocketDisconnectStopsPoundsEvents() throws Exception {
     PoundEndpoint endpoint = endpoint();
     replicateSessions(10_000);
     assertThat(write(endpoint).applied()).isEqualTo(10_000);

@@ -177,7 +177,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void followerCannotChangeBackendOfSessionMissingFromItsPound() throws Exception {
+  void vipHolderCannotOverrideBackendOfSessionItsPoundNeverReceived() throws Exception {
     start(false, Adopt.NEWER);
     addSession("a", "established", 0);
     until("it is replicated", () -> replicatedBackends("c").containsKey("established"));
@@ -192,7 +192,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void followerCanChangeBackendOfSessionAlreadyInItsPound() throws Exception {
+  void vipHolderCanOverrideBackendOfSessionItsPoundAlreadyHas() throws Exception {
     start(true, Adopt.NEWER);
     addSession("a", "moved", 0);
     until("c has it", () -> backendsInPound("c").containsKey("moved"));
@@ -229,7 +229,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void followerSessionsAreIgnoredWhenAdoptPolicyIsNever() throws Exception {
+  void leaderNeverMergesFollowerSessionsIfMergingIsDisabled() throws Exception {
     start(true, Adopt.NEVER);
     cluster.assignVipTo("a", "b");
     addSession("b", "follower", 0);

@@ -45,7 +45,7 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void standbyRequestsSessionDumpOnlyAfterWriting() throws Exception {
+  void standbyReadsSessionsBackOnlyIfItWroteAny() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -99,7 +99,7 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void standbyRequestsRewriteWhenItsPoundLosesManySessions() throws Exception {
+  void standbyRefillsPoundThatLostManySessions() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -145,7 +145,7 @@ class PoundSinkTest extends PoundFixture {
    * new session.
    */
   @Test
-  void standbyRewritesSessionOnlyAfterLargeTimestampChange() throws Exception {
+  void standbyRewritesSessionOnlyIfLastAccessTimeAdvancedEnough() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -341,7 +341,7 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void warnsWhenPoundRestartWouldRemoveBackendInUse() throws Exception {
+  void warnsIfEditedPoundConfigDropsBackendStillInUse() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);

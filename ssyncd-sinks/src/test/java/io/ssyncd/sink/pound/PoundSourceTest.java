@@ -216,7 +216,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void deletesLongExpiredSessionFromClusterUnlessPoundStillHasIt() throws Exception {
+  void deletesExpiredSessionAfterGracePeriodUnlessPoundStillHasIt() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
     pound.routeClientRequestToBackend(0, 0, key("used"));
@@ -318,7 +318,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void emptyDumpFromSamePoundProcessDeletesNoSessions() throws Exception {
+  void keepsReplicatedSessionsWhenOnlyPoundsWorkerRestarts() throws Exception {
     PoundSimulator pound = startPound();
     pound.generateTraffic(100, "k");
     PoundEndpoint endpoint = startIngest();
@@ -396,7 +396,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void detectsPoundThatSendsNoEventsAndDeletesNothing() throws Exception {
+  void warnsButKeepsSessionsWhenPoundSendsNoSessionEvents() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     pound.put(session(0, 0, 0, "a", 5));
     PoundEndpoint endpoint = startIngest();

@@ -82,7 +82,7 @@ class PoundctlSessionListerTest extends PoundFixture {
 
   /** The poundctl of Pound 2.8a.15 cannot list long session keys. */
   @Test
-  void verifiesWriteEvenIfKeyIsTooLongForPoundctl() throws Exception {
+  void writeSucceedsIfPoundctlCannotListLongSessionKey() throws Exception {
     startPound();
     PoundEndpoint endpoint = endpoint("");
     HttpKey key = new HttpKey(FARM, 0, 0, Bytes.utf8("k".repeat(200)));

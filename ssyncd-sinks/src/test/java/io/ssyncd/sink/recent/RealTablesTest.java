@@ -111,7 +111,7 @@ class RealTablesTest extends RealTablesFixture {
   }
 
   @Test
-  void warnsAndReplicatesNothingWithoutJiffiesClock() throws Exception {
+  void warnsAndReplicatesNothingIfJiffiesCannotBeCalibrated() throws Exception {
     RecentEndpoint endpoint = open(new KernelTables(configWithoutTimerList(Optional.empty())));
     leader.sendUdpPacketsToSelf(FIRST, 1);
     endpoint.source().start(cluster);
@@ -128,7 +128,7 @@ class RealTablesTest extends RealTablesFixture {
   }
 
   @Test
-  void detectsNewPacketsThatOverwriteAllTimestampsOfARow() throws Exception {
+  void replicatesRowUpdateWhenTimestampRingWrapsToSameIndex() throws Exception {
     leader.sendUdpPacketsToSelf(FIRST, 40);
     leaderEndpoint.source().start(cluster);
     await()

@@ -79,7 +79,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void missingTableWarningPersistsWhenAnotherTableIsWritten() throws Exception {
+  void writingOneTableKeepsWarningThatAnotherIsMissing() throws Exception {
     replicateEntry("T", v4(1), 5000);
     replicateEntry("NoRule", v4(1), 5000);
     write();
@@ -98,7 +98,8 @@ class RecentSinkTest extends RecentSinkFixture {
   /** The warning must clear without another write, because a follower may not write for months. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void missingTableWarningEndsOnceTableIsCreatedOrNoLongerNeeded(boolean cleared) throws Exception {
+  void missingTableWarningEndsWhenTableIsCreatedOrItsEntriesAreCleared(boolean cleared)
+      throws Exception {
     replicateEntry("NoRule", v4(1), 5000);
     ScopeReport missing = write().get(0);
     assertThat(missing.complete()).isFalse();
@@ -115,7 +116,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void overwritesOlderRowAndKeepsNewerRow() throws Exception {
+  void overwritesKernelRowOnlyIfReplicatedEntryIsNewer() throws Exception {
     replicateEntry("T", v4(1), 5000);
     replicateEntry("T", v4(2), 5000);
     kernel.simulatePacket("T", v4(1), 10 * FakeKernel.HZ);
@@ -129,7 +130,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void restoresHitCountByRepeatingTheWriteIfConfigured() throws Exception {
+  void replayPolicyRestoresHitCountWithOneWritePerHit() throws Exception {
     setUpKernel(
         RecentWriteFormat.STOCK,
         List.of(new TablePolicy("T*", Optional.empty(), TablePolicy.Hits.REPLAY)));
@@ -250,7 +251,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void packetsArrivingDuringWriteDoNotFailVerification() throws Exception {
+  void entryCountsAsWrittenEvenIfAPacketUpdatesItMeanwhile() throws Exception {
     setUpKernel(RecentWriteFormat.RESTORE, List.of());
     replicateEntry("T", v4(1), 2000, 1000);
     kernel.afterWrite =

@@ -54,7 +54,7 @@ class RecentTableReadinessCheckTest extends RecentSinkFixture {
   }
 
   @Test
-  void reportsOutageWhenAllKernelTablesDisappear() throws IOException {
+  void isNotReadyWhenAllKernelTablesDisappear() throws IOException {
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
     kernel.drop("T");
     assertThat(checkReadinessAfterOneSecond().impact()).isEqualTo(Impact.OUTAGE);
@@ -71,7 +71,7 @@ class RecentTableReadinessCheckTest extends RecentSinkFixture {
   }
 
   @Test
-  void missingTableIsNotAFaultIfUnconfiguredOrMigratedToNftables() throws IOException {
+  void missingTableIsNotAFaultIfExcludedOrMigratedToNftables() throws IOException {
     replicateEntry("U", v4(1), 0);
     configureTableGlobs("T");
     assertThat(checkReadinessAfterOneSecond().deliberate()).isTrue();
@@ -95,7 +95,7 @@ class RecentTableReadinessCheckTest extends RecentSinkFixture {
   }
 
   @Test
-  void staysReadyWhenLeaderIsSlowToReplicateEvictions() throws IOException {
+  void staysReadyIfEvictionsFromLeadersFullTableReplicateLate() throws IOException {
     for (int i = 0; i < 2000; i++) {
       replicateEntry("T", v4(i), 2000 - i);
       // Simulate a leader that replicates each eviction from its full table with a short delay.

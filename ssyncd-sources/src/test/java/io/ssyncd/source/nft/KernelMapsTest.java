@@ -332,7 +332,7 @@ class KernelMapsTest {
    */
   @ParameterizedTest
   @EnumSource
-  void listingOmitsElementsWithARateLimit(NftAccessMethod accessMethod) throws Exception {
+  void listingASetOmitsElementsThatHaveARateLimit(NftAccessMethod accessMethod) throws Exception {
     namespace.run(
         "nft",
         """

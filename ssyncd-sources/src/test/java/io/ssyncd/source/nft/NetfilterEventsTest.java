@@ -45,7 +45,7 @@ class NetfilterEventsTest {
       };
 
   @Test
-  void reportsNewConnectionsAndRuleChangesButNotOwnMapWrites() throws Exception {
+  void reportsNewConnectionsAndRuleChangesButNotMapWritesByTheDaemon() throws Exception {
     try (NetworkNamespace namespace = NetworkNamespace.create();
         NftMaps maps = namespace.callInNamespace(HostMaps::open);
         NetfilterEvents unused = namespace.callInNamespace(() -> new NetfilterEvents(listener))) {

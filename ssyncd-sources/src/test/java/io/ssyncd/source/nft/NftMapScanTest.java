@@ -63,7 +63,7 @@ class NftMapScanTest {
   }
 
   @Test
-  void lookupOfExpiringElementsDeletesNothingIfMapWasRecreated() throws IOException {
+  void expiryCheckDeletesNoRecordsIfMapWasRecreated() throws IOException {
     kernel.createMap(MAP, 0);
 
     assertThat(new NftMapScan(map, 0, () -> false).lookUpExpiringAndCheckMapStillExists(kernel))
@@ -72,7 +72,7 @@ class NftMapScanTest {
   }
 
   @Test
-  void slowLookupOfExpiringElementsRunsLessOften() {
+  void expiryCheckRunsLessOftenIfItIsSlow() {
     long quarter = TimeUnit.MILLISECONDS.toNanos(LIFE / 4);
     map.scheduleExpiryCheck(7, 1_000_000);
     assertThat(map.isExpiryCheckDue(6 + quarter)).isFalse();

@@ -145,7 +145,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void firstPollPrefersTheNewerOfElementAndReplicatedRecord() {
+  void firstPollReplicatesElementOnlyIfNewerThanReplicatedRecord() {
     replicate(TWO, LIFE);
     assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
     assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
@@ -201,7 +201,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void ignoresElementThatClusterPurgedEvenIfFirstPollMissedIt() {
+  void doesNotReplicatePurgedElementThatFirstAppearsInSecondPoll() {
     intake.recordBulkDeletionTimeWithoutDeleting(key().scope(), steadyMs);
     pollWithoutTheElement();
     assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
@@ -230,7 +230,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void replicatesElementThatFirstPollMissed() {
+  void replicatesOldElementThatFirstAppearsInSecondPoll() {
     pollWithoutTheElement();
     assertThat(poll(ONE, LIFE - 30_000)).as("no record").hasSize(1);
 
@@ -240,7 +240,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void treatsDeletedElementAsNewIfSeenLongAfterStartup() {
+  void replicatesDeletedElementThatAppearsAfterStartupStalenessChecksEnd() {
     replicate(ONE, LIFE);
     steadyMs = deleteRecord() + 1_000;
     for (int i = 0; i <= NftMapTracker.STALE_CHECK_SCANS; i++) {

@@ -227,7 +227,7 @@ class NftSourceKernelTest {
   }
 
   @Test
-  void replicatedElementsSurviveRulesetReloadButNotMapFlush() throws Exception {
+  void rulesetReloadKeepsReplicatedRecordsButMapFlushDeletesThem() throws Exception {
     write(0, 10_000, 100_000);
     start();
     await().atMost(AWAIT_TIMEOUT).until(() -> replicatedCount() == 10_000);

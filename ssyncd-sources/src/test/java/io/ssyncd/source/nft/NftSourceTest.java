@@ -96,7 +96,7 @@ class NftSourceTest {
   }
 
   @Test
-  void deletesRemovedElementsButNotThoseOmittedFromAListing() {
+  void deletesRecordOfUnlistedElementOnlyIfKernelReallyLacksIt() {
     startWith(9);
     kernel.setHidden(client(1), true);
     kernel.setHidden(client(2), true);

@@ -165,7 +165,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void keepsSessionsWhenLegacyMasterDeletesAllOfOneService() throws Exception {
+  void ignoresDeletionsWhenLegacyMasterDeletesEverySessionOfAService() throws Exception {
     for (int i = 0; i < 5; i++) {
       receiveSession(0, "k" + i, T0);
       receiveSession(1, "k" + i, T0);
@@ -214,7 +214,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void skipsSessionOlderOrOnlySlightlyNewerThanReplicatedOne() throws Exception {
+  void updatesReplicatedSessionOnlyIfImportedOneIsMuchNewer() throws Exception {
     config = farm(1, 1);
     cluster.applyAsIfCommittedByAnotherMember(new Mutation.Put(session(0, "a", T0 + 5_000)));
     receiveSession(0, "a", T0);
@@ -274,7 +274,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void correctsImportedEntryAgesOnceLegacyMasterReportsANewClient() throws Exception {
+  void correctsAgesOfDumpedEntriesUsingTimestampOfFirstLiveUpdate() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
     importer.onFrame(new PairFrame.Entry(client(2), 64, 1, counter - 10 * HZ), false);
@@ -299,7 +299,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void entryAgesStayCorrectWhenLegacyMastersRebootResetsJiffies() throws Exception {
+  void entryAgesStayCorrectAfterLegacyMasterReboots() throws Exception {
     long counter = (1L << 32) + 900L * 1_000_000;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
     importer.onFrame(new PairFrame.Entry(client(2), 64, 1, counter - 10 * HZ), false);
@@ -378,7 +378,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void recoversFromFutureTimestampSentByLegacyMaster() throws Exception {
+  void liveUpdateCorrectsEntryAgesDistortedByAFutureTimestamp() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     long year = 365L * 86_400 * HZ;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
@@ -403,7 +403,7 @@ class LegacyFrameImporterTest {
    * in the meantime.
    */
   @Test
-  void keepsRecordDeletedByLegacyMasterIfUsedOnNewCluster() throws Exception {
+  void ignoresDeletionFromLegacyMasterIfClientUsedRecordOnNewCluster() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     for (String key : new String[] {"used", "unused", "other"}) {
       receiveSession(0, key, T0);

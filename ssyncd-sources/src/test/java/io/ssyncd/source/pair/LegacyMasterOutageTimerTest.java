@@ -40,7 +40,7 @@ class LegacyMasterOutageTimerTest {
   }
 
   @Test
-  void stableConnectionToMasterResetsOutageTimer() {
+  void longLivedConnectionToLegacyMasterResetsOutageTimer() {
     advanceTime(Duration.ofSeconds(20));
     absence.onConnected(now);
     advanceTime(Duration.ofSeconds(60));

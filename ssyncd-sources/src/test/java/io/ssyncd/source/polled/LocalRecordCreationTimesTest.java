@@ -18,7 +18,7 @@ class LocalRecordCreationTimesTest {
   }
 
   @Test
-  void recreatedSessionKeepsFirstCreationTimeUnlessLongIdle() {
+  void recreatedSessionCountsAsNewOnlyAfterALongPause() {
     assertThat(recordCreationAndCheckIfRecent(0)).isTrue();
     for (int i = 1; i <= 4; i++) {
       assertThat(recordCreationAndCheckIfRecent(i * EXPIRY_MS / 2)).isFalse();
@@ -27,7 +27,7 @@ class LocalRecordCreationTimesTest {
   }
 
   @Test
-  void recreatedSessionGetsNewCreationTimeAfterExpiryButNotDeletion() {
+  void recreatedSessionCountsAsNewIfItExpiredRatherThanWasDeleted() {
     created.onRecordDeletedBeforeExpiry(KEY, 0);
     assertThat(recordCreationAndCheckIfRecent(1_000)).isFalse();
     created.onRecordExpired(KEY);

@@ -54,7 +54,7 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void dumpEndsAfterEndMarkerOnceSocketIsDrained() throws IOException {
+  void dumpEndsOncePoundHasReadEndMarkerAndSocketIsDrained() throws IOException {
     assertThat(advance(0, 1)).isNull();
     wire.unsent = OptionalInt.of(0);
     dump.onCanarySessionReported(CANARY);
@@ -71,7 +71,7 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void delaysEndMarkerSoThatPoundCanStartTheDump() throws IOException {
+  void givesPoundTimeToStartDumpBeforeSendingEndMarker() throws IOException {
     wire.unsent = OptionalInt.of(0);
     assertThat(advance(0, 10)).isNull();
     assertThat(advance(0, 14)).isNull();

@@ -190,7 +190,7 @@ class FrameDecoderTest {
   }
 
   @Test
-  void rejectsTheLegacyPairHandshake() {
+  void rejectsLegacyPairHandshakeAsAnUnknownFrameType() {
     assertThat(Frames.decode(ProtocolCaptures.readCapture("50")).fault())
         .isEqualTo("the frame at byte 0 has the unknown type 8");
   }

@@ -89,7 +89,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void rejectsAnIdThatPoundWouldReadAsZero() {
+  void rejectsListenerServiceOrBackendIdAboveIntegerMaxValue() {
     long id = Integer.MAX_VALUE + 1L;
     Bytes key = Bytes.utf8("k");
     Bytes address = Bytes.utf8("10.0.0.1");
@@ -120,7 +120,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void longestFrameFillsMaximumSizeAndHasCorrectSizeField() {
+  void longestPossibleSessionEncodesToExactlyTheMaximumFrameSize() {
     HttpSession longest =
         new HttpSession(
             new HttpKey("f".repeat(26), 1, 2, Bytes.utf8("k".repeat(254))),
@@ -146,7 +146,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void encodingIgnoresAndPreservesTheBufferByteOrder() {
+  void encodesSameBytesIntoBigEndianAndLittleEndianBuffers() {
     for (ByteOrder order : List.of(ByteOrder.BIG_ENDIAN, ByteOrder.LITTLE_ENDIAN)) {
       ByteBuffer frame = ByteBuffer.allocate(FrameEncoder.MAX_FRAME).order(order);
 

@@ -43,7 +43,7 @@ class LoadedPoundConfigTrackerTest {
    * its source.
    */
   @Test
-  void configThatPoundLoadedIsUnknownIfFileChangedAfterStartup() throws Exception {
+  void loadedConfigIsUnknownIfFileChangedAfterPoundStarted() throws Exception {
     assertThat(read()).isNull();
   }
 
@@ -71,7 +71,7 @@ class LoadedPoundConfigTrackerTest {
    * the wrong backend.
    */
   @Test
-  void configThatPoundLoadedIsUnknownIfFileChangedJustAfterFork() throws Exception {
+  void loadedConfigIsUnknownIfFileChangedJustAfterPoundForked() throws Exception {
     Process monitor = new ProcessBuilder("sh", "-c", "( echo; read x; exit 0 ); exit 0").start();
     try {
       assertThat(monitor.getInputStream().read()).isPositive();

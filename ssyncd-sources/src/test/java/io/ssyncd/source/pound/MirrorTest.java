@@ -35,7 +35,7 @@ class MirrorTest {
   }
 
   @Test
-  void keepsSessionMissingFromDumpIfRemovalPredicateIsFalse() {
+  void callerCanVetoRemovalOfSessionMissingFromDump() {
     mirror.put(session(0, "a"), 1);
     assertThat(mirror.removeIfNotReportedSinceDump(2, session -> false)).isEmpty();
     assertThat(mirror.size()).isEqualTo(1);

@@ -21,7 +21,7 @@ class PeerProcessTest {
   }
 
   @Test
-  void estimatedConfigReadTimeIsCloseToProcessStartTime() {
+  void estimatesThatPoundReadItsConfigWhenItsProcessStarted() {
     ProcessHandle self = ProcessHandle.current();
     Instant start = self.info().startInstant().orElseThrow();
     long configured =

@@ -237,7 +237,7 @@ class PoundFarmTest {
   }
 
   @Test
-  void acceptsSessionOnlyIfItsBackendPositionAndAddressMatch() throws Exception {
+  void acceptsSessionOnlyIfItsBackendIsConfiguredWithTheSameAddress() throws Exception {
     PoundFarm farm = farm(on80(WEB, API));
     assertThat(farm.place(sessionAt(0, 1, 0)).session()).isEqualTo(sessionAt(0, 1, 0));
     assertThat(farm.place(sessionAt(0, 2, 0)).reason()).isEqualTo(Reason.UNKNOWN_SERVICE);
@@ -258,7 +258,7 @@ class PoundFarmTest {
   }
 
   @Test
-  void detectsSessionsThatMayBelongToAServiceOutsideAnyListener() throws Exception {
+  void detectsSessionsThatMayBelongToAGlobalPoundService() throws Exception {
     String global = service("Service \"all\"", "URL \".*\"", "10.0.0.9 8001", B3);
     PoundFarm farm = farm(on80(WEB) + global);
     assertThat(farm.mayBelongToGlobalService(sessionAt(0, 0, 0)))

@@ -45,7 +45,7 @@ class PoundPendingDeletionsTest {
   }
 
   @Test
-  void deletionBeyondTheCapacityIsCountedAndDropped() {
+  void dropsAndCountsNewDeletionWhenTooManyArePending() {
     assertThat(held.addUnlessFull(key(0, "a"), 0L, 1)).isTrue();
     assertThat(held.addUnlessFull(key(0, "b"), 0L, 1)).isTrue();
     assertThat(held.addUnlessFull(key(0, "c"), 0L, 1)).isTrue();
@@ -72,7 +72,7 @@ class PoundPendingDeletionsTest {
   }
 
   @Test
-  void cancelledDeletionNeverBecomesDue() {
+  void cancelledDeletionIsNotReturnedAtItsDeadline() {
     held.addUnlessFull(key(0, "a"), 0L, 1);
     held.cancelDeletionIfPending(key(0, "a"));
     held.cancelDeletionIfPending(key(0, "never-deleted"));

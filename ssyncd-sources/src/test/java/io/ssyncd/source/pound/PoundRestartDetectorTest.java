@@ -26,7 +26,7 @@ class PoundRestartDetectorTest {
   }
 
   @Test
-  void reportsNoRestartIfSamePoundProcessStaysConnectedWithoutARestore() {
+  void reportsNoRestartForSameProcessIfSessionsWereNeverRestored() {
     binding.setBaselineProcessForRestartDetection(FIRST, null);
     assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isTrue();
   }

@@ -181,7 +181,7 @@ class PoundctlTest {
    * the pipe after invalid output.
    */
   @Test
-  void reportsInvalidOutputInsteadOfResultingSigpipeExitCode() throws Exception {
+  void errorBlamesInvalidOutputRatherThanSigpipeExitCode() throws Exception {
     Poundctl endless = tool("yes '<session '", Duration.ofSeconds(20));
     assertThatThrownBy(() -> endless.list(this::recordSession))
         .isInstanceOf(IOException.class)

@@ -40,7 +40,7 @@ class SessionsWrittenSinceDumpTest {
   }
 
   @Test
-  void removeIfKeepsASessionThatIsUpdatedConcurrently() {
+  void keepsSessionThatIsRewrittenWhileBeingRemoved() {
     sent.addSessionsBeforeSending(List.of(session(1, 1_000)));
 
     sent.removeIf(

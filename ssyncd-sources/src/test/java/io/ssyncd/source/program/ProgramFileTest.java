@@ -32,7 +32,7 @@ class ProgramFileTest {
   }
 
   @Test
-  void eachRejectionStatesItsReason() throws Exception {
+  void explainsWhyAProgramPathIsRejected() throws Exception {
     assertThat(ProgramFile.objection("hook").orElseThrow()).contains("absolute");
     assertThat(ProgramFile.objection("/no/such/hook").orElseThrow()).contains("does not exist");
     assertThat(ProgramFile.objection(dir.toString()).orElseThrow()).contains("not a regular file");

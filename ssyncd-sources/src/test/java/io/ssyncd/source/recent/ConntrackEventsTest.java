@@ -65,7 +65,7 @@ class ConntrackEventsTest {
   }
 
   @Test
-  void endlessOutputIsReadAtALimitedRate() throws Exception {
+  void rateLimitsReadingWhenConntrackPrintsEndlessly() throws Exception {
     start("echo $$ > '" + dir + "/pid'\nexec cat /dev/urandom");
     long began = System.nanoTime();
     await().until(() -> hints.get() >= 5);
@@ -82,7 +82,7 @@ class ConntrackEventsTest {
   }
 
   @Test
-  void restartsFailedConntrackAndQuotesItsOutputInAWarning() throws Exception {
+  void restartsFailedConntrackAndShowsItsOutputInAWarning() throws Exception {
     start("echo 'Operation not permitted'\nexit 1");
 
     await().until(() -> events.restartCount() >= 2);

@@ -169,7 +169,7 @@ class JiffiesClockTest {
    * timestamps 15 ms too recent.
    */
   @Test
-  void jiffiesSampleIsTimestampedBeforeRestOfTimerListIsRead() throws Exception {
+  void timestampsJiffiesSampleAfterReadingFirstChunkOfProcTimerList() throws Exception {
     AtomicLong secondReadNanos = new AtomicLong();
     ByteBuffer text =
         ByteBuffer.wrap(
@@ -408,7 +408,8 @@ class JiffiesClockTest {
    * clock.
    */
   @Test
-  void interruptIsNotReportedAsAnUnreadableClock(@TempDir Path directory) throws Exception {
+  void threadInterruptIsPropagatedInsteadOfReportedAsClockFailure(@TempDir Path directory)
+      throws Exception {
     Path list = Files.writeString(directory.resolve("timer_list"), "now at 1 nsecs\njiffies: 1\n");
     JiffiesClock clock =
         new JiffiesClock(List.of(new TimerListJiffiesReader(list)), JiffiesWidth.BITS_64);

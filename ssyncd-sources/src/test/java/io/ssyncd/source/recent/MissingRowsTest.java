@@ -49,7 +49,7 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
-  void replicatesRowDeletionEvenIfRowCountIsUnchanged() {
+  void replicatesRowDeletionEvenIfAnotherRowIsAddedBetweenPolls() {
     startWith(ParsedRecentRows.formatRow(A, 0, then));
     files.set("T", ParsedRecentRows.formatRow(B, 0, then + 1));
 
@@ -64,7 +64,7 @@ class MissingRowsTest extends RecentSourceFixture {
 
   /** The source is stopped and restarted within one term when the leader rewrites another table. */
   @Test
-  void replicatesDeletionDuringPollingPauseOnlyIfStillLeader() {
+  void replicatesDeletionMadeWhilePollingWasStoppedOnlyIfStillLeader() {
     startWith(ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));
     boolean[] leaderTerm = {true};
     KernelTable table = tables.table("T");

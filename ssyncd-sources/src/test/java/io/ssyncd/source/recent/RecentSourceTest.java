@@ -46,7 +46,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void detectsRowChangeWhenTimestampRingWrapsToSamePosition() {
+  void detectsNewPacketsEvenIfRowsRingBufferIndexIsUnchanged() {
     long[] ring = LongStream.range(then, then + 32).toArray();
     startWith(ParsedRecentRows.formatRingRow(A, 64, then + 31, 32, ring));
 

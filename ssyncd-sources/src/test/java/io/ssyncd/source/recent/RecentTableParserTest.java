@@ -58,7 +58,7 @@ class RecentTableParserTest {
   }
 
   @Test
-  void parsesRowWith256TimestampsWhenKernelPrintsOnly255() {
+  void takes256thTimestampFromLastSeenWhenKernelPrintsOnly255() {
     long[] printed = new long[255];
     Arrays.setAll(printed, i -> 1000 + i);
     ParsedRecentRows read =

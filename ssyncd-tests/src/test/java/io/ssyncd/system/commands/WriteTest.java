@@ -145,7 +145,7 @@ class WriteTest {
    * is committed.
    */
   @Test
-  void writeCommandFailsAfterRestartWithoutQuorumOrRaftSnapshot() throws Exception {
+  void writeCommandFailsIfRestartedMemberHasNeitherQuorumNorSnapshot() throws Exception {
     cluster =
         ClusterSpec.inDirectory(dir)
             .disableStandbySync()

@@ -1,6 +1,6 @@
 /**
  * System tests of the operator's interfaces: commands, JSON, hooks, metrics and the status page.
- * Start with {@link ToolTest}.
+ * Start with {@link ControlCommandsTest}.
  */
 @NullMarked
 package io.ssyncd.system.commands;

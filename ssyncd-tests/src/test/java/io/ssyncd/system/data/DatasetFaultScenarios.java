@@ -42,7 +42,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   }
 
   @Test
-  void replicaOfKilledLeaderIsShownAsLaggingAndCatchesUpIncrementally() throws IOException {
+  void killedLeaderIsShownAsLaggingAndCatchesUpIncrementallyAfterRestart() throws IOException {
     DaemonMember old = data.awaitServing();
     data.kill(old);
     data.awaitAllWritesReplicated();
@@ -81,7 +81,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   }
 
   @Test
-  void formerLeaderSavesUnreplicatedWritesInASeparateCopy() throws IOException {
+  void formerLeaderKeepsUnreplicatedWritesInAPreservedCopy() throws IOException {
     DaemonMember old = killServingMember();
     data.disk(old)
         .runShell("echo alone | tee www/index >www/child/alone; sync www/index www/child/alone")

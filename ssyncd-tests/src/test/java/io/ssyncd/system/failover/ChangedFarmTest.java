@@ -129,7 +129,7 @@ class ChangedFarmTest {
      * take over.
      */
     @Test
-    void failoverSkipsMemberWhosePoundServiceWasRenamed() throws Exception {
+    void failoverSkipsStandbyWhosePoundConfigHasADifferentServiceName() throws Exception {
       List<Host> hosts = Host.createLoopbackHosts(3);
       network = hosts.get(0).address().replaceAll("[0-9]+$", "");
       ClusterSpec spec =

@@ -62,7 +62,7 @@ class FencedWriteTest {
    * and "Z" blocks the write halfway until the test opens the pipe.
    */
   @Test
-  void deposedLeaderStopsWritingXtRecentTablesAndSuccessorRestoresAll() throws Exception {
+  void leaderStopsWritingXtRecentTablesWhenDeposedMidway() throws Exception {
     startWithKernelTables();
     DaemonMember oldLeader = cluster.followers().get(0);
     Path pipe = oldLeader.directory().resolve("tables").resolve("M");
@@ -139,7 +139,7 @@ class FencedWriteTest {
    * middle of its write.
    */
   @Test
-  void deposedLeaderStopsWritingPoundSessionsAndSuccessorRestoresAll() throws Exception {
+  void leaderStopsWritingSessionsToPoundWhenDeposedMidway() throws Exception {
     cluster =
         ClusterSpec.inDirectory(dir).disableStandbySync().addFarm("f1", Farms.LONG_TTL).build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();

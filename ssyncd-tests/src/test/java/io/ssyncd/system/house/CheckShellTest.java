@@ -37,7 +37,8 @@ class CheckShellTest {
     "lib/sourced, # shellcheck shell=sh",
     "lib/sourced.sh, # no interpreter line"
   })
-  void rejectsNewScriptWithShellcheckWarning(String path, String firstLine) throws IOException {
+  void rejectsNonExemptScriptWithShellcheckWarning(String path, String firstLine)
+      throws IOException {
     write(path, firstLine + UNQUOTED_VARIABLE);
 
     ExternalCommand.Result result = check();

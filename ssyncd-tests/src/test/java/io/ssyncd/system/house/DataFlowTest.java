@@ -23,7 +23,7 @@ class DataFlowTest {
   private static final Path TOP = Path.of("").toAbsolutePath().getParent();
 
   @Test
-  void codeTourNamesOnlyClassesThatExistOncePerSection() throws IOException {
+  void everyClassNamedInTheCodeTourExists() throws IOException {
     List<String> missing = new ArrayList<>();
     int found = 0;
     for (String section :

@@ -154,7 +154,7 @@ class VipMovementTest {
   @ParameterizedTest
   @CsvSource({"priority, true", "strict, true", "priority, false", "strict, false"})
   @Tag("share-7")
-  void everyPlannedHandoverMovesTheVipOnlyToTheNextLeader(String gate, boolean heartbeat)
+  void everyKindOfHandoverMovesVipDirectlyToNewLeader(String gate, boolean heartbeat)
       throws Exception {
     start(gate, heartbeat);
     assertVipMovesDirectly("switch", leader -> switchTo(lowestPriorityStandby(leader)));
@@ -227,7 +227,7 @@ class VipMovementTest {
 
   @Test
   @Tag("share-7")
-  void standbyWithStrictPromotionGateWarnsIfKeepalivedOrLinkIsDown() throws Exception {
+  void standbyWithStrictGateWarnsIfKeepalivedOrNetworkInterfaceIsDown() throws Exception {
     start("strict", true);
     DaemonMember standby = lowestPriorityStandby(awaitStableVipHolder());
     KeepalivedProcess keepalived = balancers.keepalived(standby);

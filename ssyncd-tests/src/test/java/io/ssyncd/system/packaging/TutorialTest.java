@@ -30,7 +30,7 @@ class TutorialTest {
   }
 
   @Test
-  void eachCodeLineContainsExactlyOneCommand() throws IOException {
+  void tutorialHasExactlyOneShellCommandPerLine() throws IOException {
     assertThat(Files.readAllLines(Path.of("../docs", TutorialHosts.PAGE)))
         .filteredOn(line -> line.startsWith("    "))
         .hasSameSizeAs(commands)

@@ -212,7 +212,8 @@ class KernelTablesTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void xtRecentHitCountsDoNotReappearAfterClearCommand(boolean onTheLeader) throws Exception {
+  void hitCountRestartsAtOneAfterClearCommandEvenAcrossFailover(boolean onTheLeader)
+      throws Exception {
     NetworkNamespace kernel = network.namespaceOf(leader);
     kernel.addLoopbackAddress("198.51.100.7");
     kernel.sendUdpPacketsToSelf("198.51.100.7", 5);

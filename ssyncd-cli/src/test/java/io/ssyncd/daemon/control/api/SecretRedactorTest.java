@@ -52,7 +52,7 @@ class SecretRedactorTest {
   }
 
   @Test
-  void userWithoutSecretsRoleCannotRevealSessionKeys() {
+  void rejectsRevealRequestFromUserWhoMayNotSeeSecretKeys() {
     assertThatThrownBy(
             () ->
                 SecretRedactor.forRequest(

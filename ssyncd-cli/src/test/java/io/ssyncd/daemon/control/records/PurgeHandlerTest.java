@@ -35,7 +35,7 @@ class PurgeHandlerTest {
   }
 
   @Test
-  void purgeReportsNoSkippedSecretKeysIfNoneNeededComparing() {
+  void doesNotReportSkippedSecretKeysWhenFilterComparesNoKey() {
     for (ObjectNode request :
         new ObjectNode[] {
           request().put("olderThanSeconds", 0), request().put("key", "abc").put("scope", "f3")
@@ -66,7 +66,7 @@ class PurgeHandlerTest {
   }
 
   @Test
-  void recordMustMatchAllFilters() {
+  void purgesOnlyRecordsThatMatchAllFilters() {
     assertMatches(
         request().put("address", "192.0.2.7").put("olderThanSeconds", 10), false, false, true);
   }

@@ -82,7 +82,7 @@ public class WatchCommandStreamTest {
   }
 
   @Test
-  void omitsDeletionIfSessionStillExistsUnderAnotherKey() {
+  void omitsDeleteEventIfSessionStillExistsUnderAnotherKey() {
     WatchCommandStream labels =
         new WatchCommandStream(
             ChangeFilter.ALL, FakeLocalRecordView.redactor(key -> false), KEY::equals);
@@ -128,7 +128,7 @@ public class WatchCommandStreamTest {
   }
 
   @Test
-  void notifiesClientOnceThatSearchSkippedSecretSessionKeys() {
+  void tellsClientOnlyOnceThatFilterCannotMatchSecretKeys() {
     SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
     ObjectNode request = JsonNodeFactory.instance.objectNode().put("who", "client");
     WatchCommandStream guessing =

@@ -49,7 +49,7 @@ class ControlSocketTest {
   }
 
   @Test
-  void changingPermissionsKeepsExistingConnectionsOpen() throws Exception {
+  void changingSocketPermissionsKeepsExistingConnectionsOpen() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ControlSocket socket = socket(path, Duration.ofSeconds(30));
         SocketChannel there = connect(path)) {

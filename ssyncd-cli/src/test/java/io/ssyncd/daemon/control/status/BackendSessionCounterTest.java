@@ -49,7 +49,7 @@ class BackendSessionCounterTest {
   }
 
   @Test
-  void countsOmittedBackendsWhenRowsExceedMaximum() {
+  void reportsHowManyBackendsExceedTheRowLimit() {
     for (int i = 0; i < BackendSessionCounter.MAX_ROWS + 3; i++) {
       batch(session("f1", "k" + i, i));
     }

@@ -99,7 +99,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void preservedCopyOfDivergedDatasetDoesNotDegradeHealth() {
+  void healthStaysOkWhenDatasetHasPreservedCopy() {
     assertThat(
             StatusJson.exitCode(status(new TreeMap<>(), new Warning("data-aside", "www.lost-3"))))
         .isEqualTo(ExitCode.OK);
@@ -155,7 +155,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void recordTotalsIncludeTablesThatPageDoesNotList() {
+  void recordTotalsIncludeTablesOmittedFromStatusPage() {
     SortedMap<Scope, Integer> records = new TreeMap<>();
     records.put(Scope.farm("shop"), 30);
     records.put(new Scope(Kind.NFT, "inet shop clients4"), 60);
@@ -190,7 +190,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void lastContactReleaseAndUptimeAreNullWhenUnknown() {
+  void memberDetailsAreNullWhenUnknown() {
     ObjectNode overview = StatusPageData.toJsonForPublicStatusPage(status(new TreeMap<>()));
 
     StatusPageData.addMemberDetails(overview, List.of());

@@ -19,7 +19,7 @@ class LastContactTrackerTest {
   }
 
   @Test
-  void quorumExpiresExactlyAtEndOfContactWindow() {
+  void quorumIsLostAsSoonAsLastContactIsTooOld() {
     tracker.recordContact("b");
     clock.addAndGet(WINDOW.toNanos());
     assertThat(hasQuorumContact("a", "b", "c")).isTrue();
@@ -68,7 +68,7 @@ class LastContactTrackerTest {
    * committed.
    */
   @Test
-  void repeatedReportOfSameCommitIndexDoesNotRefreshLastCommitTime() {
+  void unchangedLeaderCommitIndexDoesNotCountAsNewCommit() {
     tracker.recordLeaderCommitIndex(7, 40, true);
     assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isTrue();
     clock.addAndGet(WINDOW.toNanos() + 1);

@@ -108,7 +108,7 @@ class WireFormatTest {
    * be validated beforehand.
    */
   @Test
-  void rejectsRaftClientSessionWithUnknownServiceNameOrConfig() {
+  void rejectsOpenSessionRequestWithWrongServiceNameOrConfig() {
     assertThat(
             StateMachineServiceType.isValidAtomixOpenSessionRequest(
                 session("table", StateMachineServiceType.CONFIG)))

@@ -64,7 +64,7 @@ class CommitIndexNotifierTest {
   }
 
   @Test
-  void followerAppliesUpToCommitIndexAndKeepsLaterEntries() throws Exception {
+  void followerAppliesCommittedEntriesAndKeepsUncommittedOnes() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       server.append("A", 1, 0, 0, server.proposals(1, 4));
       assertThat(server.append("A", 1, 3, 1, List.of(), 3).succeeded()).isTrue();
@@ -75,7 +75,7 @@ class CommitIndexNotifierTest {
   }
 
   @Test
-  void followerIgnoresCommitIndexOnLogMismatch() throws Exception {
+  void followerIgnoresCommitIndexIfItsLogDiffersFromLeaders() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       server.append("A", 1, 0, 0, server.proposals(1, 4));
       assertThat(server.append("A", 2, 5, 2, List.of(), 5).succeeded()).isFalse();

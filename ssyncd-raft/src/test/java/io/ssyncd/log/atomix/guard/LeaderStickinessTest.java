@@ -54,7 +54,7 @@ class LeaderStickinessTest {
   }
 
   @Test
-  void grantsPreVoteOneHeartbeatBeforeOwnElectionTimeout() throws Exception {
+  void grantsPreVoteIfElectionTimeoutExpiresWithinOneHeartbeat() throws Exception {
     server.heartbeat("A", 3);
     server.contactClock.addAndGet(ELECTION.minus(LogConfig.HEARTBEAT).toNanos() + 1);
     runOnRaftThread(() -> server.context.setHeartbeatInterval(LogConfig.HEARTBEAT));

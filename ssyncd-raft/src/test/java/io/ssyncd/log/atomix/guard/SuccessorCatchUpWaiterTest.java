@@ -59,7 +59,7 @@ class SuccessorCatchUpWaiterTest {
   }
 
   @Test
-  void allowsTransferOnceTargetHasCaughtUp() throws Exception {
+  void allowsHandoverOnceSuccessorHasCaughtUp() throws Exception {
     try (StandaloneRaftServer server =
         new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
       SuccessorCatchUpWaiter handover = new SuccessorCatchUpWaiter(server.context);
@@ -79,7 +79,7 @@ class SuccessorCatchUpWaiterTest {
   }
 
   @Test
-  void rejectsTransferToTargetThatStaysBehind() throws Exception {
+  void rejectsHandoverIfSuccessorDoesNotCatchUpInTime() throws Exception {
     try (StandaloneRaftServer server =
         new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
       forceLeaderRole(server);

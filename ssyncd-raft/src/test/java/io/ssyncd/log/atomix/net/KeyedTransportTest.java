@@ -126,7 +126,7 @@ class KeyedTransportTest {
    * instead of the peer's untrusted text.
    */
   @Test
-  void hidesRejectionTextSentByUnauthenticatedPeer() throws Exception {
+  void statusOmitsRejectionReasonSentByUnauthenticatedPeer() throws Exception {
     try (ServerSocket unused =
         startImpostor(HandshakeResponse.notAMemberRejection("empty the directory"))) {
       Transport a = startWithKey("a", "k");

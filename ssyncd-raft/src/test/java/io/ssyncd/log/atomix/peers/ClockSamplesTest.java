@@ -95,7 +95,7 @@ class ClockSamplesTest {
   }
 
   @Test
-  void localClockStepChangesOffsetWithoutNewSample() {
+  void estimatedPeerOffsetReflectsLocalClockStepImmediately() {
     addSample(0, 10, 10);
     assertThat(Objects.requireNonNull(samples.estimateOffset(WALL + 60_000_000)).ahead())
         .isEqualTo(micros(1000 - 60_000_000));

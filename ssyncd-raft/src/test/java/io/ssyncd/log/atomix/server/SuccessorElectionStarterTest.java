@@ -36,7 +36,7 @@ class SuccessorElectionStarterTest {
    * listener.
    */
   @Test
-  void timedOutTakeoverDoesNotLeakElectionListener() throws Exception {
+  void becomeLeaderRemovesItsElectionListenerOnTimeout() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       int before = electionListenerCount(server.context);
       assertThatThrownBy(

@@ -61,7 +61,7 @@ class SnapshotFrameTest {
   }
 
   @Test
-  void detectsCorruptionInSkippedBytes() throws Exception {
+  void detectsCorruptionInUnreadRemainderOfSnapshot() throws Exception {
     byte[] intactFrame = frame(random(100_000));
     intactFrame[intactFrame.length - 20] ^= 1;
     HeapBuffer buffer = HeapBuffer.wrap(intactFrame);

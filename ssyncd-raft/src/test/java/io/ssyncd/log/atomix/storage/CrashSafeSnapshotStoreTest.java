@@ -131,7 +131,7 @@ class CrashSafeSnapshotStoreTest {
    * in between.
    */
   @Test
-  void followerLoadsLeadersSnapshotBeforeTakingItsOwn() throws Exception {
+  void followerLoadsReceivedSnapshotBeforeTakingLocalSnapshot() throws Exception {
     try (StandaloneRaftServer server = open("c")) {
       List<RaftLogEntry> entries = server.proposals(2, 12);
       byte[] snapshotAtIndex10 = createSnapshotAtIndex10(entries);
@@ -158,7 +158,7 @@ class CrashSafeSnapshotStoreTest {
    * snapshot may be taken before then.
    */
   @Test
-  void doesNotSnapshotEmptyStateAfterRestart() throws Exception {
+  void restartedMemberTakesNoSnapshotUntilItsStateIsLoaded() throws Exception {
     List<RaftLogEntry> entries;
     try (StandaloneRaftServer server = open("c")) {
       entries = server.proposals(2, 11);
@@ -180,7 +180,7 @@ class CrashSafeSnapshotStoreTest {
 
   /** Whenever the power fails, the newest file with a final snapshot name must be complete. */
   @Test
-  void renamesCompleteSnapshotAndSyncsBeforeDeletingOldOne() throws Exception {
+  void deletesOldSnapshotOnlyAfterNewOneIsDurable() throws Exception {
     List<List<String>> seen = new ArrayList<>();
     List<byte[]> contents = new ArrayList<>();
     try (StandaloneRaftServer server = open("c")) {

@@ -157,7 +157,7 @@ public class DurabilityTest {
   }
 
   @Test
-  void syncsDiskInFsyncModeButNotInOsMode() throws Exception {
+  void syncsLogToDiskOnlyIfDurabilityIsFsync() throws Exception {
     for (Durability durability : Durability.values()) {
       List<AtomixLog> logs = new ArrayList<>();
       try (LogCluster cluster =
@@ -201,7 +201,7 @@ public class DurabilityTest {
   }
 
   @Test
-  void writesDuringRunningSyncShareTheNextSync() throws Exception {
+  void oneFsyncCoversAllWritesMadeDuringPreviousFsync() throws Exception {
     HeldDisk disk = new HeldDisk();
     ExecutorService thread = Executors.newSingleThreadExecutor();
     try {
@@ -237,7 +237,7 @@ public class DurabilityTest {
    * as durable.
    */
   @Test
-  void nothingIsReportedDurableAfterFailedSync() {
+  void allLaterDiskSyncsFailOnceOneHasFailed() {
     HeldDisk disk = new HeldDisk();
     LogSyncer syncer =
         new LogSyncer(

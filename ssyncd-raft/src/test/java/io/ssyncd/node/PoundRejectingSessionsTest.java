@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Tests that a Pound that would reject all replicated sessions is detected before a failover to it.
  */
-class UnpreparedPoundTest {
+class PoundRejectingSessionsTest {
   private static final Warning UNPREPARED_WARNING =
       new Warning("configuration-newer-than-process", "f1.cfg was changed: restart that Pound");
 
@@ -133,7 +133,7 @@ class UnpreparedPoundTest {
   }
 
   @Test
-  void leaderWhosePoundRefusesSessionsHandsOverOnlyToHealthyMember() throws Exception {
+  void leaderWithFaultyPoundHandsOverOnlyToHealthyMember() throws Exception {
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
     makeUnprepared("c");

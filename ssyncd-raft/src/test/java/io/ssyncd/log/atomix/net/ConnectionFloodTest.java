@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * connections per second and leaves them open.
  */
 @Tag("long")
-class FloodTest {
+class ConnectionFloodTest {
   private static final int EVERY_MILLIS = 5;
   private static final int OPEN = 2 * InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE;
 

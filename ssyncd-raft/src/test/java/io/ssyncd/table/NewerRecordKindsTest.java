@@ -29,7 +29,7 @@ import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 /** Tests record kinds and additional state machines that older releases cannot read. */
-class OtherKindsTest {
+class NewerRecordKindsTest {
   private static final int COUNTER = 200;
   private static final Scope MAP = new Scope(Kind.CUSTOM, "ip/filter/persist");
   private static final OpaqueKey KEY = new OpaqueKey(MAP, Bytes.utf8("client"));
@@ -117,7 +117,7 @@ class OtherKindsTest {
   }
 
   @Test
-  void errorNamesIdOfMissingPlugInStateMachine() throws Exception {
+  void errorIdentifiesStateMachineWhosePlugInIsMissing() throws Exception {
     SessionTable without = new SessionTable();
     assertThatThrownBy(() -> without.apply(1, serviceEntry(1)))
         .isInstanceOf(UnsupportedEntryException.class)
@@ -150,7 +150,7 @@ class OtherKindsTest {
   }
 
   @Test
-  void logEntryHeaderNamesCustomRecordKindUsedByCommand() throws Exception {
+  void commandForCustomRecordsDeclaresTheirKindInEntryHeader() throws Exception {
     Feed feed = new Feed(Kind.CUSTOM, Feed.ALL_TABLES);
     for (Entry.Operation operation :
         List.of(

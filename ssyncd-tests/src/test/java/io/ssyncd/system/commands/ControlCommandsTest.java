@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(ShowsLogsOnFailure.class)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Tag("long")
-class ToolTest {
+class ControlCommandsTest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final String ROW =
       "src=192.0.2.%d ttl: 64 last_seen: 4295000000 oldest_pkt: 1 4295000000\n";

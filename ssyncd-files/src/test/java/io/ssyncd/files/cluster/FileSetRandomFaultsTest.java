@@ -20,8 +20,8 @@ import org.slf4j.LoggerFactory;
  * Injects random crashes, concurrent publishes, failed checks and failed reloads. All members must
  * end up with identical files, and no written content may be lost.
  */
-class FaultsTest {
-  private static final Logger log = LoggerFactory.getLogger(FaultsTest.class);
+class FileSetRandomFaultsTest {
+  private static final Logger log = LoggerFactory.getLogger(FileSetRandomFaultsTest.class);
   private static final List<String> MEMBERS = List.of("a", "b", "c");
   private static final List<String> STEPS = List.of("collect", "stage", "switch", "reload");
 
@@ -30,13 +30,13 @@ class FaultsTest {
   private int files;
 
   @Test
-  void convergesWithoutDataLossAfterFewRandomFaults() throws Exception {
+  void convergesWithoutDataLossInShortRunOfRandomFaults() throws Exception {
     runFaultRounds(new Random().nextLong(), 4);
   }
 
   @Test
   @Tag("share-3")
-  void convergesWithoutDataLossAfterManyRandomFaults() throws Exception {
+  void convergesWithoutDataLossInLongRunOfRandomFaults() throws Exception {
     runFaultRounds(new Random().nextLong(), 40);
   }
 

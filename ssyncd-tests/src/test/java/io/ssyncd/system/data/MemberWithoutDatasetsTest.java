@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests members that store no dataset: a daemon without a {@code data} section, and a witness. */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
-class WithoutDataTest {
+class MemberWithoutDatasetsTest {
   @TempDir Path dir;
 
   @Test

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("share-7")
 @ExtendWith(ShowsLogsOnFailure.class)
-class LeaderRoundsTest {
+class RepeatedLeaderKillsTest {
   private static final int ROUNDS = 8;
   private static final int SESSIONS = 2_000;
 

@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Tests merging versions with local edits on a real disk, and the conflict copies of replaced
  * edits. Each test starts with version 7 applied on the second host.
  */
-class DisplacedTest {
+class OverwrittenLocalEditsTest {
   @TempDir Path dir;
   private TestHost one;
   private TestHost two;
@@ -75,7 +75,7 @@ class DisplacedTest {
   }
 
   @Test
-  void aConflictIsReportedAcrossRestartsUntilItIsDismissed() throws Exception {
+  void reportsConflictCopyAcrossRestartsUntilDismissed() throws Exception {
     two.write("b", "unrelated");
     applyConflictingVersion(8, "mine");
     two.open(BeforeDiskWriteHook.NONE);
@@ -195,7 +195,7 @@ class DisplacedTest {
   }
 
   @Test
-  void keepsLocalEditWhenPeerPublishesContentOfEarlierLocalEdit() throws Exception {
+  void keepsNewerLocalEditWhenPeerPublishesTheOlderOne() throws Exception {
     two.write("a", "step 1").tree().recordLocalEditsInHistory();
     two.write("a", "step 2");
     two.applyVersion(8, one.write("a", "step 1").collect(), one);
@@ -288,7 +288,7 @@ class DisplacedTest {
   }
 
   @Test
-  void serviceIsNotReloadedIfNewVersionPlusLocalEditsFailCheck() throws Exception {
+  void skipsServiceReloadIfLocalEditsMakeCheckCommandFail() throws Exception {
     configureCheckAndReload();
     two.open(BeforeDiskWriteHook.NONE);
     two.write("b", "2").applyVersion(8, one.write("a", "2").collect(), one);

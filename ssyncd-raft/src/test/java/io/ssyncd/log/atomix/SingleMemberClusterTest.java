@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
  * its own.
  */
 @Tag("long")
-class PairedLogsTest {
+class SingleMemberClusterTest {
   @TempDir Path dir;
 
   private final LoopbackNetwork network = LoopbackNetwork.findUnused();
@@ -152,7 +152,7 @@ class PairedLogsTest {
   }
 
   @Test
-  void survivingMemberFormsNewClusterAfterLeaderCrashes() throws Exception {
+  void survivorCanRestartAsSingleMemberClusterAfterLeaderCrash() throws Exception {
     AtomixLog a = startSingleMember("pair-1", "a", 1, false);
     Introduced joinResponse = join(2, "b", 1);
     AtomixLog b =

@@ -33,8 +33,8 @@ import org.slf4j.LoggerFactory;
  * repeatedly. The bound is the sum of the log size that triggers a snapshot, the segments written
  * until that snapshot is complete, and two snapshots (old and new).
  */
-class LogBoundTest {
-  private static final Logger log = LoggerFactory.getLogger(LogBoundTest.class);
+class LogDiskUsageTest {
+  private static final Logger log = LoggerFactory.getLogger(LogDiskUsageTest.class);
   private static final int KEYS = 20_000;
   private static final int BATCH = 1_000;
 

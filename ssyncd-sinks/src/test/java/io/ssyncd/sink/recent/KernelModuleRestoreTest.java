@@ -10,9 +10,9 @@ import org.junit.jupiter.api.Test;
  * Tests the restore command of ssyncd's xt_recent kernel module, and the detection of the legacy
  * restore command.
  */
-class RestoreCommandTest extends RecentSinkFixture {
+class KernelModuleRestoreTest extends RecentSinkFixture {
   @Test
-  void restoreCommandPreservesTtlAndTimestamps() throws Exception {
+  void restoreCommandPreservesIpTtlAndPacketTimestamps() throws Exception {
     setUpKernel(RecentWriteFormat.RESTORE, List.of());
     replicateEntry("T", v4(1), 90_000, 60_000, 30_000);
     replicateEntry("T", v6(2), 86_400_000);
@@ -60,7 +60,7 @@ class RestoreCommandTest extends RecentSinkFixture {
   }
 
   @Test
-  void detectsKernelThatUsesTheLegacyWriteFormat() throws Exception {
+  void usesLegacyRestoreCommandIfKernelModuleRequiresIt() throws Exception {
     setUpKernel(RecentWriteFormat.LEGACY, List.of());
     replicateEntry("T", v4(1), 3000, 1000);
     replicateEntry("T", v4(2), 3000, 2000);

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests real check and reload commands. The check runs in a mount namespace that shows the staged
  * version at the path of the live directory.
  */
-class CheckTest {
+class CheckAndReloadCommandsTest {
   @TempDir Path dir;
   private TestHost one;
   private TestHost two;
@@ -62,7 +62,7 @@ class CheckTest {
   }
 
   @Test
-  void checkCommandSeesNewVersionTogetherWithLocalOnlyFiles() throws Exception {
+  void checkCommandSeesNewVersionAlongsideUnpublishedLocalFiles() throws Exception {
     one.write("a.cfg", "old").write("b.cfg", "same").write("gone", "1").write("certs/c", "1");
     two.applyVersion(7, one.collect(), one);
     two.write("local", "mine").write("certs/x.sock", "mine");

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
  * Tests that the {@code pound-deaf} warning never advises killing a Pound process that no monitor
  * process would restart.
  */
-class DeafAdviceTest {
+class PoundDeafWarningAdviceTest {
   private static final Path SOCKET = Path.of("/tmp/shop.sock");
 
   @Test

@@ -18,13 +18,13 @@ import org.slf4j.LoggerFactory;
  * because a surviving Pound may stop sending session events; see {@link PoundWithoutEventsTest}.
  */
 @Tag("long")
-class KillRoundsTest extends LoadedClusterFixture {
-  private static final Logger log = LoggerFactory.getLogger(KillRoundsTest.class);
+class RepeatedMemberKillsTest extends LoadedClusterFixture {
+  private static final Logger log = LoggerFactory.getLogger(RepeatedMemberKillsTest.class);
   private static final int SESSIONS_PER_STEP = 50;
 
   /**
    * The number of rounds in the soak test. To run it manually, use {@code -Dssyncd.tests=soak
-   * -Dtest=KillRoundsTest -Dssyncd.rounds=10}.
+   * -Dtest=RepeatedMemberKillsTest -Dssyncd.rounds=10}.
    */
   private static final int SOAK_ROUNDS = Integer.getInteger("ssyncd.rounds", 50);
 

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * each other.
  */
 @Tag("long")
-class FirstStartsTest {
+class ClusterBootstrapFaultsTest {
   private static final int BAD_MESSAGES = 20;
 
   @TempDir Path directory;
@@ -86,13 +86,13 @@ class FirstStartsTest {
   }
 
   @Test
-  void tenClustersBootstrapOnLossyNetwork() throws Exception {
+  void bootstrapSucceedsOnLossyNetworkInTenTrials() throws Exception {
     bootstrapClusters(10, 10, RandomRecords.seedOfThisRun());
   }
 
   @Test
   @Tag("share-3")
-  void hundredClustersBootstrapOnLossyNetwork() throws Exception {
+  void bootstrapSucceedsOnLossyNetworkInHundredTrials() throws Exception {
     bootstrapClusters(100, 20, RandomRecords.seedOfThisRun());
   }
 }

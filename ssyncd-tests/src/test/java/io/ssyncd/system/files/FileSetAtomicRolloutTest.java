@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests that a file set version takes effect either on all reachable members or on none. */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
-class FilesAgreeTest {
+class FileSetAtomicRolloutTest {
   private static final int REFUSED = 65;
 
   @TempDir static Path dir;

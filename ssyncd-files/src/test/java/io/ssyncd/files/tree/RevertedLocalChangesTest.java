@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that ssyncd reports every local change that applying a version undoes. Each test starts
  * with version 7 applied on the second host.
  */
-class UndoneTest {
+class RevertedLocalChangesTest {
   @TempDir Path dir;
   private TestHost one;
   private TestHost two;
@@ -83,7 +83,7 @@ class UndoneTest {
   }
 
   @Test
-  void reportsRolledBackChmodAndDeletionUntilTheyAreRepublished() throws Exception {
+  void reportsRolledBackChangesUntilTheyArePublishedAgain() throws Exception {
     chmod(two, "a", 0600);
     VersionStagingDirectory.deleteDirectoryRecursively(two.etc.resolve("d"));
     Manifest edited = two.collect();
@@ -99,7 +99,7 @@ class UndoneTest {
   }
 
   @Test
-  void reportsChangesUndoneByFailedCheckUntilOperatorDismissesThem() throws Exception {
+  void reportsEditsUndoneAfterCheckCommandFailsUntilDismissed() throws Exception {
     assumeRoot();
     chmod(two, "a", 0600);
     Files.delete(two.etc.resolve("b"));
@@ -216,7 +216,7 @@ class UndoneTest {
   }
 
   @Test
-  void reportsChmodMadeJustBeforeFileIsReplaced() throws Exception {
+  void reportsLocalChmodOverwrittenByConcurrentInstall() throws Exception {
     two.open(
         what -> {
           try {
@@ -251,7 +251,7 @@ class UndoneTest {
   }
 
   @Test
-  void directoryWithStickyBitBlocksPublishingButNotServiceReload() throws Exception {
+  void serviceReloadsEvenIfStickyBitBlocksPublishing() throws Exception {
     configureCheckAndReload();
     chmod(two, "d", 01777);
     two.write("b", "pending").applyVersion(8, one.write("a", "2").collect(), one);

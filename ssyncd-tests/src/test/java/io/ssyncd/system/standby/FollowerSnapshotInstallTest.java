@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
  */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
-class FarBehindTest {
-  private static final Logger log = LoggerFactory.getLogger(FarBehindTest.class);
+class FollowerSnapshotInstallTest {
+  private static final Logger log = LoggerFactory.getLogger(FollowerSnapshotInstallTest.class);
   private static final long SEED = Long.getLong("ssyncd.seed", System.nanoTime());
   private static final String SMALL_FILES =
       "-XX:TieredStopAtLevel=1 -Dssyncd.log.segment-bytes=1048576"

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
-class LostPoundTest {
+class PoundFailureTest {
   private static final int SESSIONS = 1_000;
 
   @TempDir static Path dir;

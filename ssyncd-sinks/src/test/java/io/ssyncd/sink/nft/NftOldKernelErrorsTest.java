@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
  * Tests writes to nftables maps on older kernels, whose errors do not identify the rejected
  * element.
  */
-class UnnamedRefusalTest extends NftSinkFixture {
+class NftOldKernelErrorsTest extends NftSinkFixture {
   private final List<Element> wanted =
       IntStream.range(0, 2 * NftElementWriter.CHUNK_SIZE)
           .mapToObj(i -> element(i, 60_000))
@@ -56,7 +56,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
   }
 
   @Test
-  void fillsUndersizedMapUsingFewKernelWrites() throws Exception {
+  void fillsMapToCapacityWithoutRetryingEveryExcessElement() throws Exception {
     clients = shape(CLIENTS, "1", FieldType.IPV4_ADDR, 137);
     kernel.add(clients);
     NftElementWriter writer = writer(Map.of());
@@ -92,7 +92,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
   }
 
   @Test
-  void deletesRemainingElementsOfBatchWhenOneElementHasExpired() throws Exception {
+  void batchDeletionSucceedsIfOneElementIsAlreadyGone() throws Exception {
     wanted.subList(1, 10).forEach(each -> kernel.liveElements(CLIENTS).put(each.key(), each));
     List<Bytes> keys = wanted.subList(0, 10).stream().map(Element::key).toList();
 

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
  * Tests that a member in maintenance mode keeps replicating but never serves, whatever happens to
  * the other members.
  */
-class OutOfServiceTest extends PromotionFixture {
+class MaintenanceModeTest extends PromotionFixture {
   /** Puts the member into maintenance mode and waits until all members report it. */
   private void enterMaintenance(String name) throws Exception {
     cluster.node(name).takeOutOfService(true);
@@ -40,7 +40,7 @@ class OutOfServiceTest extends PromotionFixture {
   }
 
   @Test
-  void leaderInMaintenanceHandsOverEvenWhenReelected() throws Exception {
+  void memberInMaintenanceHandsOverEachTimeItIsElected() throws Exception {
     startWithSessionsOnLeaderA(1);
     enterMaintenance("a");
     awaitHandoverFrom("a");

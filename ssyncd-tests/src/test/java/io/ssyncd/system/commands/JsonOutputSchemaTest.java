@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Checks the keys and types in version 1 of the JSON output, on which scripts rely. */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
-class ContractTest {
+class JsonOutputSchemaTest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final int SESSIONS = 60;
 

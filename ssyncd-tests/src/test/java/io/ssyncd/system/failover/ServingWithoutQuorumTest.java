@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
-class ServedAloneTest {
+class ServingWithoutQuorumTest {
   private static final String VIP = "198.51.100.100";
   private static final int BEFORE = 100;
   private static final int ALONE = 50;

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that two hosts end up with identical files when random changes occur faster than the
  * directory is scanned.
  */
-class ConvergeTest {
+class FileSetConvergenceTest {
   /**
    * Shorter than the periodic scan interval, so that the test passes only if inotify events trigger
    * the scans.
@@ -37,13 +37,13 @@ class ConvergeTest {
   @TempDir Path dir;
 
   @Test
-  void convergesAfterFewRandomChanges() throws Exception {
+  void twoDirectoriesConvergeAfter200RandomChanges() throws Exception {
     assertConvergesAfter(200);
   }
 
   @Test
   @Tag("long")
-  void convergesAfterEnoughChangesToOverflowInotify() throws Exception {
+  void twoDirectoriesConvergeAfterEnoughChangesToOverflowInotify() throws Exception {
     assertConvergesAfter(20_000);
   }
 

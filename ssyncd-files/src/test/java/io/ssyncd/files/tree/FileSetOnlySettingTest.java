@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests file sets whose {@code only} setting restricts replication to selected names in a
  * directory.
  */
-class OnlyTest {
+class FileSetOnlySettingTest {
   private static final List<String> ONLY = List.of("a.cfg", "*.map", "certs/");
 
   @TempDir Path dir;
