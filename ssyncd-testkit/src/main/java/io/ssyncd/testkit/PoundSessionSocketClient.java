@@ -94,7 +94,7 @@ public final class PoundSessionSocketClient implements Closeable {
   /** Reads until no data has arrived for the given duration, and returns the bytes. */
   public byte[] readUntilQuiet(Duration idleTime) throws IOException {
     while (!closedByPeer && tryReceiveIntoBuffer(idleTime.toMillis())) {
-      // Nothing to do here: receiveWithin has already buffered the data.
+      // The loop condition reads and buffers the data.
     }
     byte[] all = received.toByteArray();
     received.reset();

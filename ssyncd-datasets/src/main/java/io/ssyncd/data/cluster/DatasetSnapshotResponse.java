@@ -27,7 +27,7 @@ record DatasetSnapshotResponse(Generation newest, boolean hasUnreplicatedMountsO
     try {
       return new DatasetSnapshotResponse(newest, in.readBoolean());
     } catch (EOFException e) {
-      // The response ended early: ssyncd 1.0.0 does not send the last field, hasUnreplicatedParts.
+      // The response ended early: ssyncd 1.0.0 does not send the last field.
       return new DatasetSnapshotResponse(newest, /* hasUnreplicatedMountsOrSubvolumes= */ false);
     }
   }

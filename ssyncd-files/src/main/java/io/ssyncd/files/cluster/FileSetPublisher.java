@@ -366,7 +366,7 @@ final class FileSetPublisher {
   /**
    * Completes the publish requests whose rollouts have ended, and resumes the deferred requests.
    */
-  void completeOrResumePublishRequests() {
+  void advancePendingPublishRequests() {
     FileSetVersionHistory history = context.table().historyOf(name);
     Map.copyOf(awaited)
         .forEach(

@@ -289,7 +289,7 @@ final class FileSetWorker implements AutoCloseable {
             && tree.isUnchangedForSettleTime()) {
           edits.publishIfDueOrWarnOfUnpublishedEdits(matchesLiveVersion, digest);
         }
-        publishing.completeOrResumePublishRequests();
+        publishing.advancePendingPublishRequests();
         updateStateReportedToPeers();
         selectionGuard.saveMembersWithSameFileFilters();
         Duration maxPause =

@@ -117,7 +117,7 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     if (index < delegate.getLastIndex()) {
       if (index < commitIndex.getAsLong()) {
         // Reject the truncation of committed entries. Atomix would reject it too, but by then
-        // prepareForTruncation would already have lowered the acknowledged index on disk.
+        // the call below would already have lowered the acknowledged index on disk.
         throw new IndexOutOfBoundsException(
             "cannot truncate the Raft log at index "
                 + index
