@@ -177,10 +177,10 @@ final class BtrfsPreservedCopies {
   }
 
   /**
-   * Returns a hidden path next to the writable subvolume, as an alternative location for a
-   * preserved copy. Preserved copies normally move to the directory {@link #copies}, but files
-   * cannot be renamed across subvolumes. In that case they move to the hidden path, and {@link
-   * #copies} holds a symbolic link to it.
+   * Returns a hidden path next to the writable subvolume, for data that ssyncd moves aside instead
+   * of deleting it. Such data normally goes to the directory {@link #copies}. If that directory is
+   * in another subvolume, a rename is impossible. The data then goes to the hidden path, and {@link
+   * #copies} gets a symbolic link to it.
    */
   private Path fallbackPathForPreservedCopy(Path preservedCopyPath) {
     return live.resolveSibling("." + preservedCopyPath.getFileName());

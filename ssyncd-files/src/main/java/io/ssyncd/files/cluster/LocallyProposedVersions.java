@@ -99,9 +99,9 @@ final class LocallyProposedVersions {
   }
 
   /**
-   * Forgets the recorded proposals and where their files came from, but not which proposals were
-   * withdrawn. Call this after installing a version. The origin of the files no longer matters
-   * then, because all earlier local edits are either published or saved as conflict copies.
+   * Forgets the versions that this member has proposed. Call this after installing a version,
+   * because all earlier local edits are then either published or saved as conflict copies. The
+   * record of cancelled proposals is kept.
    */
   void clear() {
     sourceByProposal.clear();

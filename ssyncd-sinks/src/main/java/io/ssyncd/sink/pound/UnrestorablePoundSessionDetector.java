@@ -149,12 +149,11 @@ final class UnrestorablePoundSessionDetector {
 
   /**
    * Returns whether this host's Pound would accept the replicated sessions, as of the last scan.
-   * May be called from any thread.
+   * Thread-safe.
    *
-   * <p>A backend that is missing from the local pound.cfg is a problem on a follower, but not on
-   * the leader. Each scan computes a result for both roles, so the result is correct immediately
-   * after an election. Otherwise a new leader would report the problem until the next scan, and
-   * give up leadership.
+   * <p>The result depends on the member's role. The leader's pound.cfg defines which backends
+   * exist, so only a follower can lack a backend. Each scan computes the result for both roles, so
+   * that a new leader does not report its result as a follower and give up leadership.
    */
   Readiness readiness() {
     return leadersDigest.isPresent() ? asFollower : asLeader;
