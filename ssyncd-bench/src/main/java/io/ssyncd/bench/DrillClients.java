@@ -86,7 +86,7 @@ final class DrillClients {
    * Returns how many sessions the test case's Pound farm holds after every client has sent a
    * request.
    */
-  static int sessionCountAfterAllClientsConnect(FarmChange testCase) {
+  static int expectedSessionCount(FarmChange testCase) {
     return CLIENTS_PER_SERVICE * testCase.before().listeners().get(0).services().size();
   }
 
@@ -99,7 +99,7 @@ final class DrillClients {
    * Returns how many clients may change backends without failing the test case. These are the
    * clients whose original backend no longer exists after the test case has edited pound.cfg.
    */
-  long countClientsAllowedToChangeBackend(FarmChange testCase) {
+  long countClientsWhoseBackendIsGone(FarmChange testCase) {
     return first.entrySet().stream()
         .filter(one -> one.getKey().change().equals(testCase))
         .filter(

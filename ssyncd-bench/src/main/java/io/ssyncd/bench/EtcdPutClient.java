@@ -122,7 +122,7 @@ final class EtcdPutClient implements AutoCloseable {
         pending.writeTo(out);
         pending.reset();
       }
-      if (readFrameAndDetectPutCompletion()) {
+      if (nextFrameCompletesPut()) {
         inFlight--;
       }
     }
@@ -148,7 +148,7 @@ final class EtcdPutClient implements AutoCloseable {
   }
 
   /** Reads one HTTP/2 frame. Returns true if the frame completes a put. */
-  private boolean readFrameAndDetectPutCompletion() throws IOException {
+  private boolean nextFrameCompletesPut() throws IOException {
     int head = in.readInt();
     int flags = in.readUnsignedByte();
     int streamId = in.readInt();

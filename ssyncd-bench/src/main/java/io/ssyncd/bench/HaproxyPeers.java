@@ -106,7 +106,7 @@ final class HaproxyPeers implements AutoCloseable {
    * them.
    */
   private void awaitPeersConnected() throws IOException, InterruptedException {
-    sendOneConnectionsShareOfRequests(SessionKeyGenerator.withPaddedPrefix("first"), 1, 1, 0, 1);
+    sendRequestsOverOneConnection(SessionKeyGenerator.withPaddedPrefix("first"), 1, 1, 0, 1);
     awaitEntryCount(1);
   }
 
@@ -127,8 +127,7 @@ final class HaproxyPeers implements AutoCloseable {
           new Thread(
               () -> {
                 try {
-                  sendOneConnectionsShareOfRequests(
-                      keys, entries, keysPerRequest, sender, CONNECTIONS);
+                  sendRequestsOverOneConnection(keys, entries, keysPerRequest, sender, CONNECTIONS);
                   done.complete(null);
                 } catch (IOException | InterruptedException e) {
                   done.completeExceptionally(e);
@@ -147,7 +146,7 @@ final class HaproxyPeers implements AutoCloseable {
    * Opens one connection and sends its share of the requests. The requests are split into batches,
    * which are assigned round-robin to {@code connectionCount} connections.
    */
-  private void sendOneConnectionsShareOfRequests(
+  private void sendRequestsOverOneConnection(
       SessionKeyGenerator keys,
       int totalEntryCount,
       int keysPerRequest,

@@ -122,7 +122,7 @@ public final class PoundDrill {
         } finally {
           drill.pounds.forEach(RealPoundProcess::close);
         }
-        return drill.report.printAndCheckStickinessWasKept(System.out);
+        return drill.report.printReportAndCheckPassed(System.out);
       }
     }
   }
@@ -276,9 +276,7 @@ public final class PoundDrill {
       JsonNode status = member.status().orElse(MissingNode.getInstance());
       JsonNode known = status.path("sessions").path("http");
       changes.stream()
-          .filter(
-              c ->
-                  known.path(c.name()).asInt() < DrillClients.sessionCountAfterAllClientsConnect(c))
+          .filter(c -> known.path(c.name()).asInt() < DrillClients.expectedSessionCount(c))
           .forEach(c -> missing.add(c.name()));
     }
     return missing;

@@ -56,7 +56,7 @@ final class PoundDrillReport {
   }
 
   /** Prints the report. Returns true if no client wrongly changed backends. */
-  boolean printAndCheckStickinessWasKept(PrintStream out) {
+  boolean printReportAndCheckPassed(PrintStream out) {
     out.println(
         """
 
@@ -72,7 +72,7 @@ final class PoundDrillReport {
           "%-22s %8d %8d",
           change.name(),
           clients.clientCount(change),
-          clients.countClientsAllowedToChangeBackend(change));
+          clients.countClientsWhoseBackendIsGone(change));
       steps.forEach(step -> out.printf(" %8s", step.formatReassignedClientCount(change)));
       out.println();
     }

@@ -1,7 +1,7 @@
 package io.ssyncd.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.cli.response.RecordCountItem;
+import io.ssyncd.cli.response.RecordCountView;
 import io.ssyncd.cli.response.RecordView;
 import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;
@@ -130,7 +130,7 @@ public final class LegacyListingWriter {
 
   /** Writes the record count of one farm, table or map. */
   public void writeRecordCount(JsonNode json) {
-    RecordCountItem item = new RecordCountItem(json);
+    RecordCountView item = new RecordCountView(json);
     String name = TerminalEscaper.escape(item.farmOrTableName());
     if (item.hasCountsPerService()) {
       writeUtf8("farm:  " + name + "\n");

@@ -57,7 +57,7 @@ public final class ReadinessSummary {
   public static Optional<ComponentReadiness> worstReadinessProblem(MemberView member) {
     ComponentReadiness worst = null;
     for (ComponentReadiness subject : member.readinessReport().readinessPerComponent()) {
-      if (!subject.isProblemCausedByDeliberateSetting()
+      if (!subject.isProblemIntentional()
           && failoverImpactSeverity(subject)
               > (worst == null ? 0 : failoverImpactSeverity(worst))) {
         worst = subject;
@@ -98,7 +98,7 @@ public final class ReadinessSummary {
       ReadinessView readiness = member.readinessReport();
       boolean older = !readiness.wasReportedByMember();
       for (ComponentReadiness subject : readiness.readinessPerComponent()) {
-        if (older || subject.isProblemCausedByDeliberateSetting()) {
+        if (older || subject.isProblemIntentional()) {
           lines.add(
               "A failover to "
                   + member.name()

@@ -51,13 +51,10 @@ final class DaemonCdsTrainingRun {
    *     up
    */
   public static void main(String[] args) throws Exception {
-    System.exit(
-        new DaemonCdsTrainingRun(Path.of(args[0])).tryElectLeaderAndGenerateTraffic()
-            ? ExitCode.OK
-            : 1);
+    System.exit(new DaemonCdsTrainingRun(Path.of(args[0])).runTrainingWorkload() ? ExitCode.OK : 1);
   }
 
-  private boolean tryElectLeaderAndGenerateTraffic() throws Exception {
+  private boolean runTrainingWorkload() throws Exception {
     Authority authority = Authority.create(directory, "ssyncd");
     List<Integer> ports = findFreePorts();
     for (String member : MEMBERS) {

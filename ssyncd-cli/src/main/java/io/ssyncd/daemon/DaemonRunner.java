@@ -94,7 +94,7 @@ final class DaemonRunner {
         FreeDiskSpaceWaiter disk = new FreeDiskSpaceWaiter(settings);
         boolean full;
         try {
-          full = runMemberAndDetectDiskFullFailure(disk, systemd);
+          full = runMemberAndCheckIfDiskFilledUp(disk, systemd);
         } catch (LogRefusedException e) {
           full = disk.isFreeSpaceBelowConfiguredMinimum();
           if (!full) {
@@ -118,8 +118,7 @@ final class DaemonRunner {
    * Starts this cluster member and blocks until it stops. Returns true if it stopped with an error
    * while free disk space was low, which suggests that a full disk was the cause.
    */
-  private boolean runMemberAndDetectDiskFullFailure(
-      FreeDiskSpaceWaiter disk, SystemdNotifier systemd)
+  private boolean runMemberAndCheckIfDiskFilledUp(FreeDiskSpaceWaiter disk, SystemdNotifier systemd)
       throws IOException, LogRefusedException, InterruptedException {
     Process markerProcess = null;
     ReloadHandler reload = new ReloadHandler(files.configFile(), settings, this::replaceSettings);
@@ -151,7 +150,7 @@ final class DaemonRunner {
         ProcessRenamer.renameCurrentProcess("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
         markerProcess =
-            ProcessRenamer.startChildForKeepalivedToTrackOnOldKernel(
+            ProcessRenamer.startNamedChildProcessIfKernelIsOld(
                 System.getProperty("os.version"), link);
       }
       reload

@@ -65,7 +65,7 @@ final class FreeDiskSpaceWaiter {
   /**
    * Updates the status message and returns whether the free space is still too low for a restart.
    */
-  private boolean updateStatusAndCheckIfSpaceIsLow() {
+  private boolean recheckWhetherSpaceIsLow() {
     long bytes = freeBytes();
     statusMessage =
         String.format(
@@ -104,16 +104,16 @@ final class FreeDiskSpaceWaiter {
             () -> statusMessage,
             () -> stopRequest.complete(ExitCode.OK));
     try (ControlSockets socket = new ControlSockets(settings.control(), waiting)) {
-      boolean keepWaiting = updateStatusAndCheckIfSpaceIsLow();
+      boolean keepWaiting = recheckWhetherSpaceIsLow();
       log.error("{}", statusMessage);
       socket.start();
-      while (keepWaiting && !isStopRequestedWithinPollInterval(stopRequest)) {
-        keepWaiting = updateStatusAndCheckIfSpaceIsLow();
+      while (keepWaiting && !waitBrieflyForStopRequest(stopRequest)) {
+        keepWaiting = recheckWhetherSpaceIsLow();
       }
     }
   }
 
-  private static boolean isStopRequestedWithinPollInterval(CompletableFuture<Integer> stopRequest)
+  private static boolean waitBrieflyForStopRequest(CompletableFuture<Integer> stopRequest)
       throws InterruptedException {
     try {
       Integer unused = stopRequest.get(POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);

@@ -158,13 +158,13 @@ public final class Main implements Callable<Integer> {
    * Returns the options that are not specific to pair mode (two members without a configuration
    * file).
    */
-  public static List<OptionSpec> optionsNotSpecificToPairMode(CommandSpec daemonCommand) {
+  public static List<OptionSpec> generalOptions(CommandSpec daemonCommand) {
     List<OptionSpec> pair = pairModeOptions(daemonCommand);
     return daemonCommand.options().stream().filter(option -> !pair.contains(option)).toList();
   }
 
   private static String renderOptionList(CommandLine.Help help) {
-    return help.optionListExcludingGroups(optionsNotSpecificToPairMode(help.commandSpec()))
+    return help.optionListExcludingGroups(generalOptions(help.commandSpec()))
         + help.createHeading(
             "%nPair mode (two members, no configuration file, flags of the C++ ssyncd):%n")
         + help.optionListExcludingGroups(pairModeOptions(help.commandSpec()));
@@ -197,7 +197,7 @@ public final class Main implements Callable<Integer> {
     }
     try {
       Optional<Settings> settings =
-          PairModeStartup.buildSettingsAndJoinMasterIfNeeded(
+          PairModeStartup.prepareToCreateOrJoinCluster(
               pair, () -> ProcessRenamer.renameCurrentProcess("ssyncd"));
       return settings.isPresent() ? runDaemon(settings.get(), null) : ExitCode.OK;
     } catch (PairModeStartupException e) {

@@ -126,8 +126,7 @@ public final class ManPageGenerator {
             + " to inspect and control it.");
     CommandManPageRenderer commands = new CommandManPageRenderer(page);
     page.appendSectionHeading("OPTIONS");
-    commands.appendOptions(
-        io.ssyncd.daemon.Main.optionsNotSpecificToPairMode(line.getCommandSpec()));
+    commands.appendOptions(io.ssyncd.daemon.Main.generalOptions(line.getCommandSpec()));
     page.appendSectionHeading("PAIR MODE OPTIONS");
     page.appendText(
         "Pair mode runs two members without a configuration file, and accepts the flags of the C++"

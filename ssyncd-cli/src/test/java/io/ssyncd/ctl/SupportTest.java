@@ -38,7 +38,7 @@ class SupportTest {
         Files.writeString(
             dir.resolve("ssyncd.log"),
             "WARN Any: any wording "
-                + Redaction.markAsPossiblyIdentifyingClient("a\n" + CLIENT)
+                + Redaction.markAsPrivateText("a\n" + CLIENT)
                 + "\nWARN RecentSink: recent T1 is not complete, for example: "
                 + CLIENT
                 + "\nINFO Hooks: hook changed: token="
@@ -78,7 +78,7 @@ class SupportTest {
     status
         .withArray("warnings")
         .addObject()
-        .put("text", "any wording " + Redaction.markAsPossiblyIdentifyingClient(CLIENT));
+        .put("text", "any wording " + Redaction.markAsPrivateText(CLIENT));
     return status;
   }
 

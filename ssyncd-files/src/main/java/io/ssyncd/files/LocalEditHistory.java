@@ -81,7 +81,7 @@ public final class LocalEditHistory {
    * Returns whether the local file at the entry's path had the same content as the entry at some
    * time since the base version was installed.
    */
-  boolean hadSameContentSinceBaseVersion(TreeEntry entry) {
+  boolean wasContentSeenLocallySinceBaseVersion(TreeEntry entry) {
     return historyByPath.getOrDefault(entry.path(), List.of()).stream()
         .anyMatch(seen -> ThreeWayMerge.hasSameContent(seen, entry));
   }

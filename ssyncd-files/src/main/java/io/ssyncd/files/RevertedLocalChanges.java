@@ -28,7 +28,7 @@ public final class RevertedLocalChanges {
    * @param afterInstall the entries after the installation
    * @return each affected path, with a description of its state in {@code afterLocalEdits}
    */
-  public static SortedMap<String, String> findUndoneDeletionsAndPermissionChanges(
+  public static SortedMap<String, String> findRevertedDeletionsAndMetadataEdits(
       Map<String, TreeEntry> beforeLocalEdits,
       Map<String, TreeEntry> afterLocalEdits,
       Map<String, TreeEntry> afterInstall) {
@@ -38,7 +38,7 @@ public final class RevertedLocalChanges {
       TreeEntry wanted = afterLocalEdits.get(now.path());
       if (wanted == null
           ? before != null && before.type() == now.type()
-          : isOwnerOrModeChangeLost(before, wanted, now)) {
+          : didInstallRevertOwnerOrModeEdit(before, wanted, now)) {
         undone.put(now.path(), describeOwnerAndMode(wanted));
       }
     }
@@ -49,7 +49,7 @@ public final class RevertedLocalChanges {
     return undone;
   }
 
-  private static boolean isOwnerOrModeChangeLost(
+  private static boolean didInstallRevertOwnerOrModeEdit(
       @Nullable TreeEntry beforeLocalEdit, TreeEntry afterLocalEdit, TreeEntry afterInstall) {
     if (afterLocalEdit.type() != afterInstall.type()) {
       return false;

@@ -66,7 +66,7 @@ final class LogEntryDecoder {
       case EntryCodec.PURGE:
         return readPurge();
       case EntryCodec.SERVICE:
-        return readEntryForAdditionalStateMachine();
+        return readEntryForNonSessionStateMachine();
       default:
         throw new UnsupportedEntryException("the log entry has the unknown type " + type);
     }
@@ -93,7 +93,7 @@ final class LogEntryDecoder {
     return all;
   }
 
-  private Entry readEntryForAdditionalStateMachine() throws MalformedEntryException {
+  private Entry readEntryForNonSessionStateMachine() throws MalformedEntryException {
     if (forms.size() != 1) {
       throw reader.malformedException(
           "the log entry names " + forms.size() + " state machines instead of one");

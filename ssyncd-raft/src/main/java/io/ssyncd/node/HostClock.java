@@ -118,7 +118,7 @@ public final class HostClock {
           "This host's clock jumped {} ms {}. Session timestamps may be off by that amount.",
           Math.abs(jump),
           jump > 0 ? "forward" : "backward");
-      updateHostClockOffsetFromClusterTime();
+      recomputeOffsetFromClusterTime();
     }
     return wall;
   }
@@ -156,7 +156,7 @@ public final class HostClock {
   public synchronized void setPeerClockOffsets(Collection<Long> offsetsFromMonotonicClockMs) {
     long before = aheadOfClusterTimeMillis();
     peerClockOffsetsMs = List.copyOf(offsetsFromMonotonicClockMs);
-    updateHostClockOffsetFromClusterTime();
+    recomputeOffsetFromClusterTime();
     if (before - errorMs >= LEAST_JUMP.toMillis()) {
       // The cluster time (the median of all members' clocks) has jumped forward. Record that like a
       // forward step of the local clock, because it also makes records appear older than they are.
@@ -172,7 +172,7 @@ public final class HostClock {
     }
   }
 
-  private void updateHostClockOffsetFromClusterTime() {
+  private void recomputeOffsetFromClusterTime() {
     long measured =
         peerClockOffsetsMs.isEmpty()
             ? -netBackwardClockStepMs()

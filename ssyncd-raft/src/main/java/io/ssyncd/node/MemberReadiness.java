@@ -60,7 +60,7 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
    * Creates the readiness of a member that runs ssyncd 1.0.0 or earlier. Such a member sends no
    * readiness report, so the caller passes inferred values.
    */
-  public static MemberReadiness inferredForMemberOfOlderRelease(
+  public static MemberReadiness inferredForMemberThatSendsNoReport(
       Map<String, Readiness> readinessByResource) {
     return new MemberReadiness(new TreeMap<>(readinessByResource), /* reported= */ false);
   }

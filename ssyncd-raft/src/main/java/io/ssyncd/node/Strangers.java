@@ -74,12 +74,12 @@ public final class Strangers {
     }
     List<Way> ways = new ArrayList<>();
     for (Path at : all) {
-      findWriteAccessByUntrustedUsers(at, at.equals(file)).ifPresent(ways::add);
+      findHowUntrustedUsersCanModify(at, at.equals(file)).ifPresent(ways::add);
     }
     return ways;
   }
 
-  private Optional<Way> findWriteAccessByUntrustedUsers(Path path, boolean isLastPathElement)
+  private Optional<Way> findHowUntrustedUsersCanModify(Path path, boolean isLastPathElement)
       throws IOException {
     int mode = (int) unixAttribute(path, "mode");
     boolean sticky = (mode & STICKY) != 0;
@@ -91,7 +91,7 @@ public final class Strangers {
       String fixCommand =
           sticky
               ? "use a directory that only root can write to"
-              : buildCommandToRevokeWriteAccess("o-w", path);
+              : suggestCommandToFixPermissions("o-w", path);
       text = "every user can write to " + path + "; to fix this: " + fixCommand;
     } else if (!trustedUids.contains(unixAttribute(path, "uid"))) {
       String fixCommand = (mode & FILE_TYPE_MASK) == SYMLINK_TYPE ? "rm " : "chown root ";
@@ -111,7 +111,7 @@ public final class Strangers {
               + " can write to "
               + path
               + "; to fix this: "
-              + buildCommandToRevokeWriteAccess("g-w", path);
+              + suggestCommandToFixPermissions("g-w", path);
     }
     return Optional.ofNullable(text).map(message -> new Way(path, everybody, message));
   }
@@ -121,7 +121,7 @@ public final class Strangers {
    * daemon would lose its own write access that way, the command first makes the daemon's user the
    * owner.
    */
-  private String buildCommandToRevokeWriteAccess(String chmodMode, Path path) throws IOException {
+  private String suggestCommandToFixPermissions(String chmodMode, Path path) throws IOException {
     boolean needs = Files.isDirectory(path) && Files.isWritable(path);
     needs &= daemonUid != 0 && !unixAttribute(path, "uid").equals(daemonUid);
     String owner = needs ? "chown " + System.getProperty("user.name") + " " + path + "; " : "";

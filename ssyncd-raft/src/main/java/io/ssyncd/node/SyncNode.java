@@ -510,7 +510,7 @@ public final class SyncNode implements AutoCloseable {
    * commands from those replayed from the Raft log. For tests.
    */
   boolean hasCaughtUpWithLogSinceStartup() {
-    return requireStartedComponents().clears.canDistinguishNewFromReplayedClears();
+    return requireStartedComponents().clears.canDetectReplayedClearCommands();
   }
 
   /** Returns the counters of ingested batches and changes. For tests. */

@@ -87,7 +87,7 @@ public record WriteOrder(
    * Creates the parameters of a follower's periodic write (standby sync) to a proxy that may be
    * serving clients during the write.
    */
-  public static WriteOrder ofStandbySyncWhileProxyMayServeClients(
+  public static WriteOrder ofStandbySyncToPossiblyActiveProxy(
       TableView table, Set<Scope> scopes, Fence fence) {
     return new WriteOrder(
         table, scopes, /* dryRun= */ false, /* force= */ true, fence, /* routine= */ true);
@@ -95,7 +95,7 @@ public record WriteOrder(
 
   /**
    * Returns whether the destination may be serving clients during the write; see {@link
-   * #ofStandbySyncWhileProxyMayServeClients}.
+   * #ofStandbySyncToPossiblyActiveProxy}.
    */
   public boolean mayProxyBeServingClients() {
     return routine && force;

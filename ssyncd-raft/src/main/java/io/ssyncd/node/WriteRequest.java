@@ -25,8 +25,7 @@ public record WriteRequest(
    *
    * @param scope the only farm or table to write; null for all
    */
-  public static WriteRequest ofQuorumlessWriteFromLocalReplica(
-      Set<Kind> kinds, @Nullable Scope scope) {
+  public static WriteRequest ofRestoreFromLocalReplica(Set<Kind> kinds, @Nullable Scope scope) {
     return new WriteRequest(
         kinds, scope, /* dryRun= */ false, /* lastKnown= */ true, /* force= */ false);
   }

@@ -22,12 +22,12 @@ final class ChunkedInput extends InputStream {
 
   @Override
   public int read() throws IOException {
-    return refillIfEmptyAndCheckIfStreamEnded() ? -1 : chunk[position++] & 0xFF;
+    return isAtEndOfStream() ? -1 : chunk[position++] & 0xFF;
   }
 
   @Override
   public int read(byte[] to, int offset, int maxLength) throws IOException {
-    if (maxLength == 0 || refillIfEmptyAndCheckIfStreamEnded()) {
+    if (maxLength == 0 || isAtEndOfStream()) {
       return maxLength == 0 ? 0 : -1;
     }
     int length = Math.min(maxLength, chunk.length - position);
@@ -40,7 +40,7 @@ final class ChunkedInput extends InputStream {
    * Reads the next chunk if the current chunk is exhausted, and returns whether the stream has
    * ended. An empty chunk marks the end.
    */
-  private boolean refillIfEmptyAndCheckIfStreamEnded() throws IOException {
+  private boolean isAtEndOfStream() throws IOException {
     if (position == chunk.length && !ended) {
       int length = from.readU16("length of " + description);
       chunk = Arrays.copyOf(from.readBytes(length, description), length);

@@ -54,7 +54,7 @@ public final class SavedTableWriter {
             countPoundAndXtRecentRecords(table, Kind::isProxy),
             countPoundAndXtRecentRecords(table, kind -> !kind.isProxy()),
             table.digest(),
-            countRecordsOfKindsOtherThanHttpAndRecent(table));
+            countRecordsOfNewerKinds(table));
     SavedTableWriter writer = new SavedTableWriter(target);
     writer.writeHeader(saved);
     for (Map.Entry<Scope, List<SessionRecord>> each : table.records().entrySet()) {
@@ -77,7 +77,7 @@ public final class SavedTableWriter {
         .sum();
   }
 
-  private static SortedMap<Kind, Long> countRecordsOfKindsOtherThanHttpAndRecent(TableCopy table) {
+  private static SortedMap<Kind, Long> countRecordsOfNewerKinds(TableCopy table) {
     SortedMap<Kind, Long> others = new TreeMap<>();
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll() && table.count(kind) > 0) {

@@ -66,7 +66,7 @@ final class SnapshotReader {
     }
     boolean forms = version == SnapshotFormat.VERSION_WITH_OPTIONAL_FORMATS;
     if (forms) {
-      readRecordKindAndStateMachineCodes();
+      readRequiredFormatCodes();
     }
     state.appliedIndex = from.readLong("applied index");
     state.epoch = from.readLong("epoch");
@@ -74,8 +74,8 @@ final class SnapshotReader {
     if (readFlag("whether a member is currently replicating its local session changes")) {
       state.ingester = interner.name(from.readName("ingester"));
     }
-    readFarmAndKindListInto("started feeds", state.startedFeeds);
-    readFarmAndKindListInto("stopped feeds", state.stoppedFeeds);
+    readFeedListInto("started feeds", state.startedFeeds);
+    readFeedListInto("stopped feeds", state.stoppedFeeds);
     readRequestDeduplicationTable();
     readDigestCheckpoints();
     if (version > 1) {
@@ -94,7 +94,7 @@ final class SnapshotReader {
    * Reads the codes of the record kinds and state machines that the snapshot uses. Rejects unknown
    * codes, which a newer release may have written.
    */
-  private void readRecordKindAndStateMachineCodes() throws IOException {
+  private void readRequiredFormatCodes() throws IOException {
     int count = from.readU8("number of forms");
     for (int i = 0; i < count; i++) {
       int formatCode = from.readU8("form");
@@ -140,8 +140,7 @@ final class SnapshotReader {
     return flag == 1;
   }
 
-  private void readFarmAndKindListInto(String description, Collection<Feed> feeds)
-      throws IOException {
+  private void readFeedListInto(String description, Collection<Feed> feeds) throws IOException {
     int count = from.readCount("number of " + description);
     for (int i = 0; i < count; i++) {
       Kind kind = Kind.ofCode(from.readU8(description));

@@ -91,8 +91,8 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     if (ingester != null) {
       writeName(ingester);
     }
-    writeFarmAndKindList(state.startedFeeds);
-    writeFarmAndKindList(state.stoppedFeeds);
+    writeFeedList(state.startedFeeds);
+    writeFeedList(state.stoppedFeeds);
     writeRequestDeduplicationTable(state.requests.resultsByRequestId());
     writeDigestCheckpoints(state.digestCheckpoints);
     writeUnfinishedBackupRestore(state.restoring);
@@ -109,7 +109,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
   }
 
-  private void writeFarmAndKindList(Collection<Feed> feeds) throws IOException {
+  private void writeFeedList(Collection<Feed> feeds) throws IOException {
     to.writeInt(feeds.size());
     for (Feed feed : feeds) {
       to.writeByte(feed.kind().code());

@@ -177,7 +177,7 @@ public final class DaemonCluster implements AutoCloseable {
    * <p>This is needed because killing a daemon can make its Pound stop sending events until that
    * Pound is restarted.
    */
-  public void restartPoundIfNoPoundSendsSessionEvents(DaemonMember killedMember) {
+  public void ensureEachFarmSendsSessionEvents(DaemonMember killedMember) {
     killedMember
         .pounds()
         .forEach(

@@ -148,15 +148,9 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
           all -> changeBackendsOfEachService(all, TestCaseBuilder::reversedCopy),
           PoundsToRestart.STANDBYS);
       addTestCase(
-          "leader-restarted",
-          services,
-          this::prependApiServiceAndOneBackendPerService,
-          PoundsToRestart.LEADER);
+          "leader-restarted", services, this::prependNewServiceAndBackends, PoundsToRestart.LEADER);
       addTestCase(
-          "all-restarted",
-          services,
-          this::prependApiServiceAndOneBackendPerService,
-          PoundsToRestart.ALL);
+          "all-restarted", services, this::prependNewServiceAndBackends, PoundsToRestart.ALL);
       List<Service> global =
           List.of(
               createService(
@@ -246,7 +240,7 @@ public record FarmChange(String name, Farm before, Farm after, PoundsToRestart p
       return more;
     }
 
-    private List<Service> prependApiServiceAndOneBackendPerService(List<Service> services) {
+    private List<Service> prependNewServiceAndBackends(List<Service> services) {
       return prependApiService(changeBackendsOfEachService(services, this::prependBackend));
     }
 

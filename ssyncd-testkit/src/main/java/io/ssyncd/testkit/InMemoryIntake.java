@@ -55,7 +55,7 @@ public final class InMemoryIntake implements Intake {
    * Records the time of a clear or purge of one farm, table or map, but deletes no record. This
    * simulates a member that learned of the clear or purge only from a Raft snapshot.
    */
-  public synchronized void recordBulkDeletionTimeWithoutDeleting(Scope scope, long atMs) {
+  public synchronized void simulateClearOrPurgeKnownOnlyFromSnapshot(Scope scope, long atMs) {
     UUID request =
         new ClearOrPurgeWatermark(
                 ClearOrPurgeWatermark.ClearOrPurgeTarget.of(scope.kind(), scope), atMs)
@@ -100,7 +100,7 @@ public final class InMemoryIntake implements Intake {
    * Returns the number of calls of {@link #replaced}. Each call reports that the local Pound or
    * kernel table has lost its records, and requests that they be restored.
    */
-  public synchronized int localRecordRestoreRequestCount() {
+  public synchronized int restoreRequestCount() {
     return replacements;
   }
 

@@ -84,7 +84,8 @@ public final class KeepalivedExample {
    * symlink to the Java home. keepalived uses the path to tell the simulator apart from other Java
    * processes.
    */
-  public static Path createUniqueJavaPathForPoundSimulator(DaemonMember member) throws IOException {
+  public static Path createJavaBinaryAliasForPoundSimulator(DaemonMember member)
+      throws IOException {
     return createSymlinkToJavaHome(Path.of(member.directory() + "-pound")).resolve("bin/java");
   }
 

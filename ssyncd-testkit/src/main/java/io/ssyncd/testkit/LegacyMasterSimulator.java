@@ -279,9 +279,9 @@ public final class LegacyMasterSimulator implements AutoCloseable {
       long seconds) {
     FrameBuilder frame = new FrameBuilder(6).appendByte(action).appendLengthPrefixed(farm);
     frame
-        .appendIdTruncatedToLowByte(listener)
-        .appendIdTruncatedToLowByte(service)
-        .appendIdTruncatedToLowByte(backend)
+        .appendIdWithLegacyTruncationBug(listener)
+        .appendIdWithLegacyTruncationBug(service)
+        .appendIdWithLegacyTruncationBug(backend)
         .appendLengthPrefixed(key);
     if (ip != null) {
       frame.appendLengthPrefixed(ip).appendLittleEndianLong(seconds);
@@ -347,7 +347,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
      * Appends a listener, service or backend ID as a 32-bit little-endian number. Only the ID's
      * lowest byte is kept, to reproduce a bug of the legacy C++ ssyncd.
      */
-    FrameBuilder appendIdTruncatedToLowByte(int listenerServiceOrBackendId) {
+    FrameBuilder appendIdWithLegacyTruncationBug(int listenerServiceOrBackendId) {
       return appendByte(listenerServiceOrBackendId).appendByte(0).appendByte(0).appendByte(0);
     }
 

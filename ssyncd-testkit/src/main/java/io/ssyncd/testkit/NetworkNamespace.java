@@ -240,7 +240,7 @@ public final class NetworkNamespace implements AutoCloseable {
     org.awaitility.Awaitility.await("a process in namespace " + name)
         .atMost(10, TimeUnit.SECONDS)
         .ignoreExceptions()
-        .until(() -> !holder.isAlive() || isIdleProcessRunningInNamespace(ours));
+        .until(() -> !holder.isAlive() || hasHolderProcessEnteredNamespace(ours));
     if (!holder.isAlive()) {
       byte[] output = holder.getInputStream().readAllBytes();
       throw new IOException(
@@ -248,7 +248,7 @@ public final class NetworkNamespace implements AutoCloseable {
     }
   }
 
-  private boolean isIdleProcessRunningInNamespace(Path testJvmNamespace) throws IOException {
+  private boolean hasHolderProcessEnteredNamespace(Path testJvmNamespace) throws IOException {
     Path process = Path.of("/proc", Long.toString(pidOfProcessHoldingNamespaceOpen()));
     return !Files.readSymbolicLink(process.resolve("ns").resolve("net")).equals(testJvmNamespace)
         && Files.readString(process.resolve("comm")).startsWith("cat");

@@ -27,7 +27,7 @@ public final class DiffResponse extends JsonView {
    * Returns descriptions of the differences between the two members' replicated states, other than
    * differing records.
    */
-  public List<String> nonRecordStateDifferences() {
+  public List<String> differencesOtherThanRecords() {
     return stringListField("rest");
   }
 
@@ -49,7 +49,7 @@ public final class DiffResponse extends JsonView {
   }
 
   /** The comparison of one farm, table or map. */
-  public static final class FarmOrTableDiff extends ScopeView {
+  public static final class FarmOrTableDiff extends FarmOrTableView {
     private static final String RECORDS = "records";
 
     FarmOrTableDiff(JsonNode json) {

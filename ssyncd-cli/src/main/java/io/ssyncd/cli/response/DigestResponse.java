@@ -31,7 +31,7 @@ public final class DigestResponse extends JsonView {
   }
 
   /** The digests of one farm, table or map. */
-  public static final class FarmOrTableDigests extends ScopeView {
+  public static final class FarmOrTableDigests extends FarmOrTableView {
 
     FarmOrTableDigests(JsonNode json) {
       super(json);

@@ -41,8 +41,8 @@ public final class ImportResponse extends JsonView {
     return field("clearsIgnored").asLong();
   }
 
-  public List<RecordCountItem> recordCountsPerFarmOrTable() {
-    return mapArrayElements(field("scopes"), RecordCountItem::new);
+  public List<RecordCountView> recordCountsPerFarmOrTable() {
+    return mapArrayElements(field("scopes"), RecordCountView::new);
   }
 
   public List<String> notesForOperator() {

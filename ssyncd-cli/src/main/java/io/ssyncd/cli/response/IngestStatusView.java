@@ -9,7 +9,7 @@ import java.util.OptionalLong;
  * kernel and adds them to the Raft log. One status covers one Pound farm, all xt_recent tables or
  * all nftables maps.
  */
-public final class IngestStatusView extends ScopeView {
+public final class IngestStatusView extends FarmOrTableView {
   private static final String CONNECTED = "connected";
 
   public IngestStatusView(JsonNode json) {
@@ -24,7 +24,7 @@ public final class IngestStatusView extends ScopeView {
     return field("ingesting").asBoolean();
   }
 
-  public boolean hasPoundOrKernelReachability() {
+  public boolean containsConnectedField() {
     return json().has(CONNECTED);
   }
 
@@ -41,7 +41,7 @@ public final class IngestStatusView extends ScopeView {
    * but did not add to the replicated state. A setting such as {@code http.adopt} decides whether a
    * new leader adds such records.
    */
-  public long recordCountNotAdoptedAtPromotion() {
+  public long preexistingRecordsNotReplicated() {
     return field("notAdopted").asLong();
   }
 

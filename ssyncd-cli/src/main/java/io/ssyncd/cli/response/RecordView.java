@@ -14,7 +14,7 @@ import java.util.List;
  *
  * <p>Keys and backend addresses are raw bytes. Each byte is encoded as one ISO-8859-1 character.
  */
-public class RecordView extends ScopeView {
+public class RecordView extends FarmOrTableView {
   private static final String KEY = "key";
   private static final String NAME = "name";
   private static final String LISTENER = "listener";

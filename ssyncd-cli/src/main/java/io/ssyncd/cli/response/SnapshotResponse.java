@@ -35,7 +35,7 @@ public final class SnapshotResponse extends JsonView {
    * Returns how many records in the cluster {@code snapshot restore} kept because they are newer
    * than the snapshot file.
    */
-  public long countOfRecordsNewerThanSnapshot() {
+  public long countOfNewerRecordsKeptByRestore() {
     return field("kept").asLong();
   }
 

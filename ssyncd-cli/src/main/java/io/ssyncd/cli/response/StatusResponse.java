@@ -68,7 +68,7 @@ public final class StatusResponse extends ClusterView {
    *
    * @param ingestStatusIndex the position of the ingest status in {@link #ingestStatuses}
    */
-  public PoundOrKernelWriteStatus localWriteStatusForIngestStatus(int ingestStatusIndex) {
+  public PoundOrKernelWriteStatus poundOrKernelWriteStatusAt(int ingestStatusIndex) {
     return new PoundOrKernelWriteStatus(field(SINKS).path(ingestStatusIndex));
   }
 
@@ -124,7 +124,7 @@ public final class StatusResponse extends ClusterView {
   }
 
   /** The status of writing replicated records into the local Pound or kernel. */
-  public static final class PoundOrKernelWriteStatus extends ScopeView {
+  public static final class PoundOrKernelWriteStatus extends FarmOrTableView {
     private static final String LAST_ERROR = "lastError";
 
     PoundOrKernelWriteStatus(JsonNode json) {
@@ -168,7 +168,7 @@ public final class StatusResponse extends ClusterView {
    * The status of a follower's continuous writes into its local Pound or kernel, for one farm, all
    * xt_recent tables or all nftables maps.
    */
-  public static final class StandbySyncStatus extends ScopeView {
+  public static final class StandbySyncStatus extends FarmOrTableView {
     private static final String PAUSED = "paused";
 
     StandbySyncStatus(JsonNode json) {

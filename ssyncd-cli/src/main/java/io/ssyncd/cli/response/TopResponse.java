@@ -86,7 +86,7 @@ public final class TopResponse extends ClusterView {
       return field("leaderlessMs").asLong();
     }
 
-    public boolean hasMillisUntilIngestStarted() {
+    public boolean hasIngestStartDelay() {
       return json().hasNonNull(INGESTING_MS);
     }
 
@@ -94,7 +94,7 @@ public final class TopResponse extends ClusterView {
      * Returns the milliseconds from when the responding member learned of the leader change until
      * the new leader began to replicate local changes, such as new Pound sessions.
      */
-    public long millisUntilIngestStarted() {
+    public long ingestStartDelayMillis() {
       return field(INGESTING_MS).asLong();
     }
   }

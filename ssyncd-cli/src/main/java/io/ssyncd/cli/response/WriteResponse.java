@@ -65,7 +65,7 @@ public final class WriteResponse extends JsonView {
   }
 
   /** The outcome of {@code ssyncdctl write} for one Pound farm, xt_recent table or nftables map. */
-  public static final class ScopeReportView extends ScopeView {
+  public static final class ScopeReportView extends FarmOrTableView {
 
     ScopeReportView(JsonNode json) {
       super(json);
@@ -96,7 +96,7 @@ public final class WriteResponse extends JsonView {
      * Returns how many records exist in this host's Pound or kernel but not in the replicated
      * state.
      */
-    public OptionalLong unreplicatedLocalRecordCount() {
+    public OptionalLong localOnlyRecordCount() {
       return optionalLongField("extra");
     }
 

@@ -45,7 +45,7 @@ public final class RecordKindAndFarmArguments {
   @Override
   public String toString() {
     RecordKindLabels nouns = RecordKindLabels.forRecordKind(kind);
-    return farm == null ? nouns.phraseForAllFarmsOrTables() : nouns.containerNoun() + " " + farm;
+    return farm == null ? nouns.allFarmsOrTablesLabel() : nouns.containerNoun() + " " + farm;
   }
 
   public ObjectNode buildRequest(String commandName) {
@@ -58,7 +58,7 @@ public final class RecordKindAndFarmArguments {
                   + " "
                   + kind
                   + " applies to "
-                  + RecordKindLabels.forRecordKind(kind).phraseForAllFarmsOrTables()
+                  + RecordKindLabels.forRecordKind(kind).allFarmsOrTablesLabel()
                   + " and takes no name");
     }
     ObjectNode request = CliContext.newRequest(commandName).put("kind", kind);

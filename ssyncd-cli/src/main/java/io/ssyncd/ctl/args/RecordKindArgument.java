@@ -66,10 +66,10 @@ public class RecordKindArgument implements ITypeConverter<String>, Iterable<Stri
   }
 
   /** Accepts a record kind or the word {@code mode}, as in {@code ssyncdctl show mode}. */
-  public static final class KindOrModeKeywordArgument extends RecordKindArgument {
+  public static final class ShowCommandArgument extends RecordKindArgument {
     public static final String MODE = "mode";
 
-    KindOrModeKeywordArgument() {
+    ShowCommandArgument() {
       super(Stream.of(MODE));
     }
   }

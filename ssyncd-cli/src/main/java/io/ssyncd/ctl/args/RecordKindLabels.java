@@ -23,7 +23,7 @@ public record RecordKindLabels(String containerNoun, String recordsNoun, String 
   }
 
   /** Returns a phrase such as "all farms" or "all tables". */
-  public String phraseForAllFarmsOrTables() {
+  public String allFarmsOrTablesLabel() {
     return "all " + containerNoun + "s";
   }
 }

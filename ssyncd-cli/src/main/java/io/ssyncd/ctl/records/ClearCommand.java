@@ -3,9 +3,9 @@ package io.ssyncd.ctl.records;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ClearResponse;
+import io.ssyncd.ctl.args.FarmOrTableArgument;
 import io.ssyncd.ctl.args.RecordKindArgument;
 import io.ssyncd.ctl.args.RecordKindLabels;
-import io.ssyncd.ctl.args.ScopeArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -48,7 +48,7 @@ public final class ClearCommand extends BaseCommand {
               + " elements (nft).")
   private String kind = RecordKindArgument.HTTP;
 
-  @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
+  @Parameters(index = "1..*", paramLabel = "SCOPE", description = FarmOrTableArgument.DESCRIPTION)
   private List<String> scope = List.of();
 
   @Option(names = "--yes", description = "Skip the confirmation prompt.")
@@ -56,11 +56,10 @@ public final class ClearCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    Optional<String> name = ScopeArgument.parseFarmTableOrMapName(scope, kind);
+    Optional<String> name = FarmOrTableArgument.parseFarmTableOrMapName(scope, kind);
     RecordKindLabels labels = RecordKindLabels.forRecordKind(kind);
     String scopeLabel =
-        name.map(one -> labels.containerNoun() + " " + one)
-            .orElse(labels.phraseForAllFarmsOrTables());
+        name.map(one -> labels.containerNoun() + " " + one).orElse(labels.allFarmsOrTablesLabel());
     String selection = "the " + labels.recordsNoun() + " of " + scopeLabel;
     if (!yes
         && !context.confirm(

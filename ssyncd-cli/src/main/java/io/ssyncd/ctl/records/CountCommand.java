@@ -1,8 +1,8 @@
 package io.ssyncd.ctl.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.ctl.args.FarmOrTableArgument;
 import io.ssyncd.ctl.args.RecordKindArgument;
-import io.ssyncd.ctl.args.ScopeArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -41,19 +41,19 @@ public final class CountCommand extends BaseCommand {
               + " elements (nft).")
   private String kind = RecordKindArgument.HTTP;
 
-  @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
+  @Parameters(index = "1..*", paramLabel = "SCOPE", description = FarmOrTableArgument.DESCRIPTION)
   private List<String> scope = List.of();
 
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("count").put("kind", kind);
-    Optional<String> name = ScopeArgument.parseFarmTableOrMapName(scope, kind);
+    Optional<String> name = FarmOrTableArgument.parseFarmTableOrMapName(scope, kind);
     name.ifPresent(one -> request.put("scope", one));
     ItemPrinter plain =
         context.isJsonOutput()
             ? new ItemPrinter.Json(context)
             : LegacyItemPrinter.forCountCommand(context);
-    ItemPrinter printer = EmptyResultNotice.wrapToReportEmptyListing(context, kind, name, plain);
+    ItemPrinter printer = EmptyResultNotice.withNoticeIfEmpty(context, kind, name, plain);
     DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
     return response.exitCode();

@@ -34,7 +34,7 @@ final class EmptyResultNotice implements ItemPrinter {
    *
    * @param scope the farm, table or map that the command names, if any
    */
-  static ItemPrinter wrapToReportEmptyListing(
+  static ItemPrinter withNoticeIfEmpty(
       CliContext context, String kind, Optional<String> scope, ItemPrinter out) {
     RecordKindLabels labels = RecordKindLabels.forRecordKind(kind);
     boolean map = kind.equals(RecordKindArgument.NFT) && scope.isPresent();

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ImportResponse;
 import io.ssyncd.cli.response.ImportResponse.MessageOutcomeCounts;
-import io.ssyncd.cli.response.RecordCountItem;
+import io.ssyncd.cli.response.RecordCountView;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlClient;
 import io.ssyncd.ctl.client.IoErrorText;
@@ -123,7 +123,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
 
   private static long sumRecordCountsOfKind(ImportResponse report, String kind) {
     long count = 0;
-    for (RecordCountItem scope : report.recordCountsPerFarmOrTable()) {
+    for (RecordCountView scope : report.recordCountsPerFarmOrTable()) {
       count += scope.recordKind().equals(kind) ? scope.recordCount() : 0;
     }
     return count;
@@ -165,7 +165,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
       }
     }
     lines.add("ignored requests to clear all records: " + report.ignoredClearRequestCount());
-    for (RecordCountItem scope : report.recordCountsPerFarmOrTable()) {
+    for (RecordCountView scope : report.recordCountsPerFarmOrTable()) {
       lines.add(
           "%s %s: %d"
               .formatted(

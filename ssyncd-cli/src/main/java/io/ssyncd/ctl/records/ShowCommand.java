@@ -2,8 +2,8 @@ package io.ssyncd.ctl.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.response.MasterOrBackupModeResponse;
+import io.ssyncd.ctl.args.FarmOrTableArgument;
 import io.ssyncd.ctl.args.RecordKindArgument;
-import io.ssyncd.ctl.args.ScopeArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -47,14 +47,14 @@ public final class ShowCommand extends BaseCommand {
   @Parameters(
       index = "0",
       paramLabel = "http|recent|nft|mode",
-      converter = RecordKindArgument.KindOrModeKeywordArgument.class,
-      completionCandidates = RecordKindArgument.KindOrModeKeywordArgument.class,
+      converter = RecordKindArgument.ShowCommandArgument.class,
+      completionCandidates = RecordKindArgument.ShowCommandArgument.class,
       description =
           "The record kind to list. With the argument mode, the command prints this member's role"
               + " instead: master or backup.")
-  private String kindOrMode = RecordKindArgument.KindOrModeKeywordArgument.MODE;
+  private String kindOrMode = RecordKindArgument.ShowCommandArgument.MODE;
 
-  @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
+  @Parameters(index = "1..*", paramLabel = "SCOPE", description = FarmOrTableArgument.DESCRIPTION)
   private List<String> scope = List.of();
 
   @Option(
@@ -66,8 +66,8 @@ public final class ShowCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    Optional<String> name = ScopeArgument.parseFarmTableOrMapName(scope, kindOrMode);
-    if (kindOrMode.equals(RecordKindArgument.KindOrModeKeywordArgument.MODE)) {
+    Optional<String> name = FarmOrTableArgument.parseFarmTableOrMapName(scope, kindOrMode);
+    if (kindOrMode.equals(RecordKindArgument.ShowCommandArgument.MODE)) {
       DaemonResponse response = context.sendRequest(CliContext.newRequest("mode"));
       if (context.isJsonOutput()) {
         context.printJsonWithFormatVersion(response.result());
@@ -86,8 +86,7 @@ public final class ShowCommand extends BaseCommand {
         context.isJsonOutput()
             ? new ItemPrinter.Json(context)
             : LegacyItemPrinter.forShowCommand(context);
-    ItemPrinter printer =
-        EmptyResultNotice.wrapToReportEmptyListing(context, kindOrMode, name, plain);
+    ItemPrinter printer = EmptyResultNotice.withNoticeIfEmpty(context, kindOrMode, name, plain);
     DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
     return response.exitCode();

@@ -3,8 +3,8 @@ package io.ssyncd.ctl.records;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.response.WriteResponse;
+import io.ssyncd.ctl.args.FarmOrTableArgument;
 import io.ssyncd.ctl.args.RecordKindArgument;
-import io.ssyncd.ctl.args.ScopeArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -50,7 +50,7 @@ public final class WriteCommand extends BaseCommand {
               + " nftables map elements (nft), or all of them.")
   private String kindOrAll = RecordKindArgument.KindOrAllArgument.ALL;
 
-  @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
+  @Parameters(index = "1..*", paramLabel = "SCOPE", description = FarmOrTableArgument.DESCRIPTION)
   private List<String> scope = List.of();
 
   @Option(
@@ -85,7 +85,7 @@ public final class WriteCommand extends BaseCommand {
     } else {
       kinds.add(kindOrAll);
     }
-    ScopeArgument.parseFarmTableOrMapName(scope, kindOrAll)
+    FarmOrTableArgument.parseFarmTableOrMapName(scope, kindOrAll)
         .ifPresent(name -> request.put("scope", name));
     request.put("dryRun", dryRun).put("lastKnown", lastKnown).put("force", force);
     DaemonResponse response = context.sendLongRunningRequest(request, "writing");

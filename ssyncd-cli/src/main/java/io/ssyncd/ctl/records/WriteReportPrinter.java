@@ -51,7 +51,8 @@ final class WriteReportPrinter {
         .map(
             kind ->
                 formatLegacyResultLine(
-                    kind, exitCode == ExitCode.OK || kindSucceededInPartialWrite(report, kind)))
+                    kind,
+                    exitCode == ExitCode.OK || wasKindWrittenDespiteOtherFailures(report, kind)))
         .toList();
   }
 
@@ -79,7 +80,7 @@ final class WriteReportPrinter {
     };
   }
 
-  private static boolean kindSucceededInPartialWrite(WriteResponse report, String kind) {
+  private static boolean wasKindWrittenDespiteOtherFailures(WriteResponse report, String kind) {
     if (!report.writeOutcome().equals("partial")) {
       return false;
     }
@@ -170,7 +171,7 @@ final class WriteReportPrinter {
         + formatCountIfPositive(scope.removedRecordCount(), dryRun ? "to remove" : "removed")
         + formatCountIfPositive(scope.refusedRecordCount(), "refused")
         + formatCountIfPositive(scope.mismatchedRecordCountAfterWrite(), "failed verification")
-        + formatCountIfPositive(scope.unreplicatedLocalRecordCount(), "found only on this host");
+        + formatCountIfPositive(scope.localOnlyRecordCount(), "found only on this host");
   }
 
   private static String formatCountIfPositive(OptionalLong count, String label) {
@@ -187,7 +188,7 @@ final class WriteReportPrinter {
     long all =
         writeReport.writtenRecordCount().orElse(0)
             + writeReport.removedRecordCount().orElse(0)
-            + writeReport.unreplicatedLocalRecordCount().orElse(0);
+            + writeReport.localOnlyRecordCount().orElse(0);
     if (!planned.isEmpty() && all > planned.size()) {
       lines.add("  and " + (all - planned.size()) + " more");
     }

@@ -35,7 +35,7 @@ final class SavedSnapshotFile {
   static SavedTable read(Path file, Consumer<SessionRecord> recordConsumer)
       throws ControlException {
     try {
-      return readAndVerifyPropagatingIoErrors(file, recordConsumer);
+      return readOrThrowIoException(file, recordConsumer);
     } catch (UnusableSnapshotException e) {
       throw new ControlException(ExitCode.REFUSED, "damaged", file + ": " + e.getMessage());
     } catch (AccessDeniedException e) {
@@ -54,8 +54,8 @@ final class SavedSnapshotFile {
    *
    * @throws UnusableSnapshotException if the file is corrupt; the message gives the position
    */
-  static SavedTable readAndVerifyPropagatingIoErrors(
-      Path file, Consumer<SessionRecord> recordConsumer) throws IOException {
+  static SavedTable readOrThrowIoException(Path file, Consumer<SessionRecord> recordConsumer)
+      throws IOException {
     try (InputStream in = new BufferedInputStream(Files.newInputStream(file))) {
       SavedTableReader reader = new SavedTableReader(in);
       List<SessionRecord> batch = reader.next();

@@ -72,8 +72,7 @@ final class SnapshotSaveCommand extends BaseCommand {
           Files.createTempFile(
               Objects.requireNonNull(target.getParent()), target.getFileName() + ".", ".part");
       DaemonResponse response = downloadSnapshot(context, temporaryFile);
-      SavedTable unused =
-          SavedSnapshotFile.readAndVerifyPropagatingIoErrors(temporaryFile, record -> {});
+      SavedTable unused = SavedSnapshotFile.readOrThrowIoException(temporaryFile, record -> {});
       Files.move(
           temporaryFile,
           target,

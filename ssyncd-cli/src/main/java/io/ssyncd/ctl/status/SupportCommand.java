@@ -67,9 +67,8 @@ public final class SupportCommand extends BaseCommand {
    * Matches sensitive text in log lines that ssyncd 1.0.0 wrote: replicated records and the output
    * of hook programs. The support archive omits this text.
    *
-   * <p>Later releases mark sensitive text with {@link Redaction#markAsPossiblyIdentifyingClient}
-   * when they log it. The pattern is still needed, because lines from 1.0.0 remain in the log after
-   * an upgrade.
+   * <p>Later releases mark sensitive text with {@link Redaction#markAsPrivateText} when they log
+   * it. The pattern is still needed, because lines from 1.0.0 remain in the log after an upgrade.
    */
   private static final Pattern SENSITIVE_LOG_TEXT_1_0 =
       Pattern.compile("(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: ).*");
@@ -134,7 +133,7 @@ public final class SupportCommand extends BaseCommand {
       throw new ControlException(
           ExitCode.CANNOT_CREATE, "cannot-create", target + " already exists.");
     } catch (IOException e) {
-      String cleanupNote = archiveCreated ? deletePartialArchiveOrDescribeFailure(target) : "";
+      String cleanupNote = archiveCreated ? tryDeletePartialArchive(target) : "";
       throw new ControlException(
           ExitCode.CANNOT_CREATE,
           "cannot-create",
@@ -150,7 +149,7 @@ public final class SupportCommand extends BaseCommand {
    * Deletes a partly written archive, because an existing file would make the next attempt fail.
    * Returns an empty string on success, or else a sentence to append to the error message.
    */
-  private static String deletePartialArchiveOrDescribeFailure(Path target) {
+  private static String tryDeletePartialArchive(Path target) {
     try {
       Files.deleteIfExists(target);
       return "";

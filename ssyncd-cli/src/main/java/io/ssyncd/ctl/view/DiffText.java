@@ -42,7 +42,7 @@ public final class DiffText {
           scope.recordCountOnSecondMember(),
           scope.recordComparisonResult());
     }
-    for (String rest : diff.nonRecordStateDifferences()) {
+    for (String rest : diff.differencesOtherThanRecords()) {
       appendLine(out, "%s", TerminalEscaper.escape(rest));
     }
     for (RecordPair record : diff.differingRecords()) {

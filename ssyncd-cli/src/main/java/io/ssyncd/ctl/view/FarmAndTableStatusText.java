@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.view;
 
+import io.ssyncd.cli.response.FarmOrTableView;
 import io.ssyncd.cli.response.IngestStatusView;
-import io.ssyncd.cli.response.ScopeView;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.StatusResponse.PoundOrKernelWriteStatus;
 import io.ssyncd.cli.response.WriteResponse.ScopeReportView;
@@ -83,7 +83,7 @@ public final class FarmAndTableStatusText {
       grid.addLine("and " + (rows.size() - maxRows) + " more; see ssyncdctl status --all");
     }
     out.append('\n').append(grid);
-    appendSessionsNotAdoptedAtPromotion();
+    appendUnreplicatedSessionsNotice();
   }
 
   private static TextGrid buildSummaryTable(List<FarmOrTableRow> rows) {
@@ -138,7 +138,7 @@ public final class FarmAndTableStatusText {
    * Returns whether a status entry stands for all xt_recent tables or all nftables maps, rather
    * than for a single farm, table or map.
    */
-  static boolean isEntryForAllTablesOrMaps(ScopeView statusEntry) {
+  static boolean coversAllTablesOrMaps(FarmOrTableView statusEntry) {
     return statusEntry.farmOrTableName().equals(Feed.ALL_TABLES)
         && !statusEntry.recordKind().equals(RecordKindArgument.HTTP);
   }
@@ -147,10 +147,10 @@ public final class FarmAndTableStatusText {
    * Returns the display name of a farm, table or map, or a label such as {@code nft (all maps)} for
    * an entry that stands for all tables or maps.
    */
-  static String formatFarmOrTableName(ScopeView statusEntry) {
+  static String formatFarmOrTableName(FarmOrTableView statusEntry) {
     String kind = statusEntry.recordKind();
-    return isEntryForAllTablesOrMaps(statusEntry)
-        ? kind + " (" + RecordKindLabels.forRecordKind(kind).phraseForAllFarmsOrTables() + ")"
+    return coversAllTablesOrMaps(statusEntry)
+        ? kind + " (" + RecordKindLabels.forRecordKind(kind).allFarmsOrTablesLabel() + ")"
         : ReplicationRates.formatKindAndFarmOrTableName(statusEntry);
   }
 
@@ -178,7 +178,7 @@ public final class FarmAndTableStatusText {
       Long records = unlistedCounts.remove(name);
       // One ingest status may cover all xt_recent tables or all nftables maps. Its row then shows
       // their total record count.
-      boolean all = isEntryForAllTablesOrMaps(source);
+      boolean all = coversAllTablesOrMaps(source);
       rows.add(
           new FarmOrTableRow(
               formatFarmOrTableName(source),
@@ -186,7 +186,7 @@ public final class FarmAndTableStatusText {
                   ? sumCounts(sessions.getOrDefault(kind, Map.of()))
                   : records == null ? 0 : records,
               source,
-              status.localWriteStatusForIngestStatus(i)));
+              status.poundOrKernelWriteStatusAt(i)));
     }
     unlistedCounts.forEach(
         (name, records) ->
@@ -207,16 +207,16 @@ public final class FarmAndTableStatusText {
     return total;
   }
 
-  private void appendSessionsNotAdoptedAtPromotion() {
+  private void appendUnreplicatedSessionsNotice() {
     for (IngestStatusView source : status.ingestStatuses()) {
-      if (source.recordCountNotAdoptedAtPromotion() > 0) {
+      if (source.preexistingRecordsNotReplicated() > 0) {
         out.append(
             WordWrapper.wrap(
                 "",
                 "  ",
                 ReplicationRates.formatKindAndFarmOrTableName(source)
                     + ": "
-                    + source.recordCountNotAdoptedAtPromotion()
+                    + source.preexistingRecordsNotReplicated()
                     + " sessions that were on this host before it became leader are not replicated"
                     + " until their clients send another request."));
       }

@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.view;
 
+import io.ssyncd.cli.response.FarmOrTableView;
 import io.ssyncd.cli.response.IngestStatusView;
-import io.ssyncd.cli.response.ScopeView;
 import io.ssyncd.cli.response.TopResponse;
 import io.ssyncd.ctl.terminal.ColumnText;
 import java.time.Duration;
@@ -54,7 +54,7 @@ public record ReplicationRates(
   /**
    * Returns the record kind followed by the name of the farm, table or map, such as "http shop".
    */
-  public static String formatKindAndFarmOrTableName(ScopeView scopeView) {
+  public static String formatKindAndFarmOrTableName(FarmOrTableView scopeView) {
     return scopeView.recordKind() + " " + scopeView.farmOrTableName();
   }
 

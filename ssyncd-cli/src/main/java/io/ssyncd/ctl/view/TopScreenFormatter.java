@@ -3,9 +3,9 @@ package io.ssyncd.ctl.view;
 import io.ssyncd.cli.SessionLocationText;
 import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.response.FarmOrTableRecordCount;
+import io.ssyncd.cli.response.FarmOrTableView;
 import io.ssyncd.cli.response.IngestStatusView;
 import io.ssyncd.cli.response.MemberView;
-import io.ssyncd.cli.response.ScopeView;
 import io.ssyncd.cli.response.TopResponse;
 import io.ssyncd.cli.response.TopResponse.LeaderChangeView;
 import io.ssyncd.cli.response.TopResponse.RecordCountPerBackend;
@@ -135,7 +135,8 @@ public final class TopScreenFormatter {
    * @param ingestStatus the status of reading changes from the local Pound or kernel; an empty
    *     placeholder if this member reports none
    */
-  private record FarmOrTableRow(ScopeView scope, long recordCount, IngestStatusView ingestStatus) {}
+  private record FarmOrTableRow(
+      FarmOrTableView scope, long recordCount, IngestStatusView ingestStatus) {}
 
   private List<FarmOrTableRow> buildRowsSortedByRecordCount() {
     Map<String, IngestStatusView> feeds = new HashMap<>();
@@ -154,7 +155,7 @@ public final class TopScreenFormatter {
       all.add(
           new FarmOrTableRow(
               feed,
-              FarmAndTableStatusText.isEntryForAllTablesOrMaps(feed)
+              FarmAndTableStatusText.coversAllTablesOrMaps(feed)
                   ? totalRecordsOfKind(feed.recordKind())
                   : 0,
               feed));
@@ -177,7 +178,7 @@ public final class TopScreenFormatter {
    * Returns the column heading, which depends on whether the rows hold backend addresses (farms),
    * packet marks (nftables maps) or both.
    */
-  private static String chooseBackendOrMarkHeading(List<RecordCountPerBackend> backends) {
+  private static String headingForBackendColumn(List<RecordCountPerBackend> backends) {
     long marks =
         backends.stream().filter(backend -> backend.nftElementValue().startsWith("0x")).count();
     return marks == 0 ? "BACKEND" : marks == backends.size() ? "MARK" : "BACKEND OR MARK";
@@ -193,7 +194,7 @@ public final class TopScreenFormatter {
             TextGrid.rightAlignedColumn("EVENTS/S", 12));
     for (FarmOrTableRow row : rows.subList(0, Math.min(maxRows, rows.size()))) {
       IngestStatusView feed = row.ingestStatus();
-      boolean hasSourceStatus = feed.hasPoundOrKernelReachability();
+      boolean hasSourceStatus = feed.containsConnectedField();
       grid.addRow(
           FarmAndTableStatusText.formatFarmOrTableName(row.scope()),
           row.recordCount(),
@@ -224,7 +225,7 @@ public final class TopScreenFormatter {
             TextGrid.leftAlignedColumn("FARM OR MAP", 23),
             TextGrid.leftAlignedColumn("PORT", 5),
             TextGrid.leftAlignedColumn("SERVICE", 16),
-            TextGrid.leftAlignedColumn(chooseBackendOrMarkHeading(backends), 24),
+            TextGrid.leftAlignedColumn(headingForBackendColumn(backends), 24),
             TextGrid.rightAlignedColumn("RECORDS", 8));
     int rows = 0;
     for (RecordCountPerBackend backend : backends) {
@@ -272,8 +273,8 @@ public final class TopScreenFormatter {
         + (change.millisWithoutLeader() > 0
             ? ", no leader for " + change.millisWithoutLeader() + " ms"
             : "")
-        + (change.hasMillisUntilIngestStarted()
-            ? ", ready after " + change.millisUntilIngestStarted() + " ms"
+        + (change.hasIngestStartDelay()
+            ? ", ready after " + change.ingestStartDelayMillis() + " ms"
             : "");
   }
 }

@@ -37,7 +37,7 @@ final class MemberAddressCheck {
 
   List<Warning> warnings() {
     boolean spansHosts =
-        resolved.values().stream().anyMatch(MemberAddressCheck::dnsResultSuggestsMultiHostCluster);
+        resolved.values().stream().anyMatch(MemberAddressCheck::appearsToBeOnSeparateHost);
     List<Warning> all = new ArrayList<>();
     log.members()
         .forEach((name, at) -> checkMemberAddress(name, at, spansHosts).ifPresent(all::add));
@@ -49,7 +49,7 @@ final class MemberAddressCheck {
    * the case if the name is unknown, or resolves to an address other than a loopback or wildcard
    * address. A lookup that timed out returns false.
    */
-  private static boolean dnsResultSuggestsMultiHostCluster(HostLookup.Result dnsResult) {
+  private static boolean appearsToBeOnSeparateHost(HostLookup.Result dnsResult) {
     return dnsResult
         .address()
         .map(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())

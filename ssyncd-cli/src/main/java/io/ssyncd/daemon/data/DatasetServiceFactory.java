@@ -65,7 +65,7 @@ public final class DatasetServiceFactory {
       implements DatasetApplicationLifecycle {
     @Override
     public boolean haveApplicationsStopped() {
-      return hooks.isFollowerWithNoPendingHooks();
+      return hooks.isIdleAndNotLeader();
     }
 
     @Override

@@ -34,7 +34,7 @@ final class EffectiveReadPermissions {
    * @param root the file set's directory on this host
    */
   EffectiveReadPermissions(Path root, Manifest tree) {
-    readBitsByDirectory.put("", permissionMaskOfDirectoryAndAncestors(root));
+    readBitsByDirectory.put("", effectiveReadBitsOfDirectory(root));
     for (TreeEntry entry : tree.entries()) {
       if (entry.type() == TreeEntry.Type.DIRECTORY) {
         // Reading a file requires execute (x) permission on its directory. Convert the directory's
@@ -62,7 +62,7 @@ final class EffectiveReadPermissions {
     return readBitsByDirectory.getOrDefault(slash < 0 ? "" : entry.path().substring(0, slash), 0);
   }
 
-  private static int permissionMaskOfDirectoryAndAncestors(Path root) {
+  private static int effectiveReadBitsOfDirectory(Path root) {
     int readBits = GROUP | OTHERS;
     try {
       for (Path at = root.toRealPath(); at != null; at = at.getParent()) {

@@ -61,7 +61,7 @@ final class FileContentDiff {
    * Adds a line diff to the file's JSON object. If the file is private or a size limit is exceeded,
    * adds the reason for omitting the diff instead. Adds nothing if the contents are equal.
    */
-  void addLineDiffOrReasonForOmission(ObjectNode file, TreeDiff.Change change) {
+  void addLineDiffIfAllowed(ObjectNode file, TreeDiff.Change change) {
     TreeEntry old = regularFileOrNull(change.before());
     TreeEntry now = regularFileOrNull(change.after());
     if (Objects.equals(contentHashOrNull(old), contentHashOrNull(now))) {

@@ -43,7 +43,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
   }
 
   @Override
-  void handleRequestForExistingFileSet(FileSetStatus set, ObjectNode request, ControlResponse reply)
+  void handleFileSetRequest(FileSetStatus set, ObjectNode request, ControlResponse reply)
       throws IOException,
           InterruptedException,
           FileSetRefusedException,
@@ -97,7 +97,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
       change.changedAttributes().forEach(what::add);
       file.set("before", entryJson(change.before()));
       file.set("after", entryJson(change.after()));
-      lines.addLineDiffOrReasonForOmission(file, change);
+      lines.addLineDiffIfAllowed(file, change);
     }
     reply.sendResult(equal ? ExitCode.OK : ExitCode.REFUSED, result);
   }

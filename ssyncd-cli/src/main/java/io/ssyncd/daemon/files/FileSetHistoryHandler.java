@@ -28,7 +28,7 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
   }
 
   @Override
-  void handleRequestForExistingFileSet(FileSetStatus set, ObjectNode request, ControlResponse reply)
+  void handleFileSetRequest(FileSetStatus set, ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, FileSetRefusedException, LogUnavailableException {
     String name = set.set().name();
     String path = request.path("path").asText("");

@@ -49,8 +49,7 @@ final class FileSetPublishHandlers {
     }
 
     @Override
-    void handleRequestForExistingFileSet(
-        FileSetStatus set, ObjectNode request, ControlResponse reply)
+    void handleFileSetRequest(FileSetStatus set, ObjectNode request, ControlResponse reply)
         throws IOException,
             InterruptedException,
             FileSetRefusedException,
@@ -113,8 +112,7 @@ final class FileSetPublishHandlers {
     }
 
     @Override
-    void handleRequestForExistingFileSet(
-        FileSetStatus set, ObjectNode request, ControlResponse reply)
+    void handleFileSetRequest(FileSetStatus set, ObjectNode request, ControlResponse reply)
         throws IOException, InterruptedException, FileSetRefusedException, LogUnavailableException {
       String name = set.set().name();
       if (request.path("lastKnown").asBoolean()) {

@@ -39,8 +39,7 @@ public abstract class SingleFileSetHandler implements ControlHandler {
    *
    * @throws FileSetRefusedException if the request is rejected; the message gives the reason
    */
-  abstract void handleRequestForExistingFileSet(
-      FileSetStatus set, ObjectNode request, ControlResponse reply)
+  abstract void handleFileSetRequest(FileSetStatus set, ObjectNode request, ControlResponse reply)
       throws IOException,
           InterruptedException,
           FileSetRefusedException,
@@ -69,7 +68,7 @@ public abstract class SingleFileSetHandler implements ControlHandler {
       return;
     }
     try {
-      handleRequestForExistingFileSet(found.get(), request, reply);
+      handleFileSetRequest(found.get(), request, reply);
     } catch (FileSetRefusedException e) {
       reply.sendError(
           RETRYABLE_REASONS.contains(e.reason()) ? ExitCode.TRY_AGAIN : ExitCode.REFUSED,

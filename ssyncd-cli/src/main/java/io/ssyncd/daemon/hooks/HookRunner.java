@@ -152,7 +152,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
    * Returns whether this member is not the leader, according to the last state change, and no hook
    * is queued or running.
    */
-  public boolean isFollowerWithNoPendingHooks() {
+  public boolean isIdleAndNotLeader() {
     lock.lock();
     try {
       return (lastChange == null || !isLeaderAfterChange(lastChange))
@@ -249,11 +249,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
     outcome
         .output()
         .forEach(
-            line ->
-                log.info(
-                    "Output of hook {}: {}",
-                    name,
-                    Redaction.markAsPossiblyIdentifyingClient(line)));
+            line -> log.info("Output of hook {}: {}", name, Redaction.markAsPrivateText(line)));
     if (succeeded) {
       log.info("Hook {} completed for event {}.", name, hook.variables().get("EVENT"));
     } else {

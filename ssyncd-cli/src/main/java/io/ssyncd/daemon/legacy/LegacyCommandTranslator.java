@@ -79,7 +79,7 @@ public final class LegacyCommandTranslator {
         InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("start", "http", name), item -> {});
         response.appendText(
-            reply.wasReplicationOfKindPreviouslyStopped() ? "starting http sync service\n" : "");
+            reply.wasReplicationOffBeforeCommand() ? "starting http sync service\n" : "");
         response.appendText(
             reply.isSuccess() ? "http farm added" : "error adding http farm listener");
       }
@@ -87,7 +87,7 @@ public final class LegacyCommandTranslator {
         InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("stop", "http", name), item -> {});
         response.appendText(
-            reply.wasReplicationOfKindPreviouslyStopped()
+            reply.wasReplicationOffBeforeCommand()
                 ? "http sync service not running\n"
                 : "http farm removed");
       }
@@ -95,7 +95,7 @@ public final class LegacyCommandTranslator {
         InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("start", "recent", null), item -> {});
         response.appendText(
-            reply.wasReplicationOfKindPreviouslyStopped() || !reply.isSuccess()
+            reply.wasReplicationOffBeforeCommand() || !reply.isSuccess()
                 ? ""
                 : "recent sync service is already running");
       }
@@ -103,7 +103,7 @@ public final class LegacyCommandTranslator {
         InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("stop", "recent", null), item -> {});
         response.appendText(
-            reply.wasReplicationOfKindPreviouslyStopped()
+            reply.wasReplicationOffBeforeCommand()
                 ? "recent sync service not running\n"
                 : "stopping recent sync service\n");
       }
@@ -126,12 +126,11 @@ public final class LegacyCommandTranslator {
           dispatchAndCaptureReply(newRequestForRecordKind("clear", "recent", null), item -> {});
       case CLEAR_TABLE ->
           response.appendText(
-              runTableCommandAndFormatLegacyReply(
+              runXtRecentTableCommand(
                   newRequestForRecordKind("clear", "recent", name), "cleared", "clearing"));
       case WRITE_TABLE ->
           response.appendText(
-              runTableCommandAndFormatLegacyReply(
-                  buildWriteRequest("recent", name), "written", "writing"));
+              runXtRecentTableCommand(buildWriteRequest("recent", name), "written", "writing"));
       case WRITE_HTTP ->
           response.appendText(
               dispatchAndCaptureReply(buildWriteRequest("http", null), item -> {}).isSuccess()
@@ -159,8 +158,8 @@ public final class LegacyCommandTranslator {
     }
   }
 
-  private String runTableCommandAndFormatLegacyReply(
-      ObjectNode request, String successVerb, String failureVerb) throws IOException {
+  private String runXtRecentTableCommand(ObjectNode request, String successVerb, String failureVerb)
+      throws IOException {
     InMemoryControlResponse reply = dispatchAndCaptureReply(request, item -> {});
     if (reply.isSuccess()) {
       return "table " + successVerb + " correclty";
@@ -219,7 +218,7 @@ public final class LegacyCommandTranslator {
      * Returns whether nothing of the command's record kind was being replicated before the command
      * ran. The record kind is either Pound sessions or xt_recent entries.
      */
-    boolean wasReplicationOfKindPreviouslyStopped() {
+    boolean wasReplicationOffBeforeCommand() {
       return result.path("first").asBoolean();
     }
 

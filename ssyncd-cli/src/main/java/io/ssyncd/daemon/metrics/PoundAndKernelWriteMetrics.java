@@ -40,17 +40,16 @@ final class PoundAndKernelWriteMetrics {
     builder.gauge(
         "ssyncd_sink_last_write_timestamp_seconds",
         "Unix time of the last write to Pound or the kernel.",
-        status.feeds().stream().flatMap(PoundAndKernelWriteMetrics::pointForTimeOfLastWrite));
+        status.feeds().stream().flatMap(PoundAndKernelWriteMetrics::lastWriteTimestampSeconds));
     builder.gauge(
         "ssyncd_sink_last_write_records",
         "Records in the last write to Pound or the kernel, by outcome and by farm, table or map.",
-        status.feeds().stream()
-            .flatMap(PoundAndKernelWriteMetrics::pointsForRecordsPerWriteResult));
+        status.feeds().stream().flatMap(PoundAndKernelWriteMetrics::recordCountsByWriteResult));
     builder.gauge(
         "ssyncd_sink_last_write_passed_over",
         "Records that the last write to Pound or the kernel skipped, by reason. Skipping expired"
             + " records is harmless.",
-        status.feeds().stream().flatMap(PoundAndKernelWriteMetrics::pointsForRecordsPerSkipReason));
+        status.feeds().stream().flatMap(PoundAndKernelWriteMetrics::recordCountsBySkipReason));
     builder.counter(
         "ssyncd_sink_writes",
         "Completed writes to Pound or the kernel.",
@@ -61,12 +60,12 @@ final class PoundAndKernelWriteMetrics {
         status.feeds().stream().map(feed -> new Point(feed.sink().failures(), feed.feed())));
   }
 
-  private static Stream<Point> pointForTimeOfLastWrite(FeedStatus feed) {
+  private static Stream<Point> lastWriteTimestampSeconds(FeedStatus feed) {
     return Stream.ofNullable(feed.sink().lastWrite())
         .map(at -> new Point(at.toEpochMilli() / 1e3, feed.feed()));
   }
 
-  private static Stream<Point> pointsForRecordsPerWriteResult(FeedStatus feed) {
+  private static Stream<Point> recordCountsByWriteResult(FeedStatus feed) {
     return feed.sink().lastReports().stream()
         .flatMap(
             report ->
@@ -81,7 +80,7 @@ final class PoundAndKernelWriteMetrics {
                     new Point(report.extra(), farmOrTableLabels(report).add("result", "extra"))));
   }
 
-  private static Stream<Point> pointsForRecordsPerSkipReason(FeedStatus feed) {
+  private static Stream<Point> recordCountsBySkipReason(FeedStatus feed) {
     return feed.sink().lastReports().stream()
         .flatMap(
             report ->

@@ -24,12 +24,10 @@ final class RecordKindSpecificMetrics {
     SortedMap<String, Figure> byName = new TreeMap<>();
     farmAndTableStatuses.forEach(
         feed -> feed.figures().forEach(each -> byName.put(each.name(), each)));
-    byName
-        .values()
-        .forEach(metric -> addMetricWithPointPerFarmOrTable(metric, farmAndTableStatuses, builder));
+    byName.values().forEach(metric -> addCounterOrGauge(metric, farmAndTableStatuses, builder));
   }
 
-  private static void addMetricWithPointPerFarmOrTable(
+  private static void addCounterOrGauge(
       Figure metric, List<NodeStatus.FeedStatus> farmAndTableStatuses, MetricsBuilder builder) {
     String name = "ssyncd_" + metric.name();
     Stream<Point> points =

@@ -108,7 +108,7 @@ final class StatusMetricsCollector implements MultiCollector {
     addMemberMetrics(now, all);
     ReadinessMetrics.addToScrape(now, all);
     addPoundAndKernelIngestMetrics(now, all);
-    addGaugeOfRecordsExcludedByAdoptSetting(now, all);
+    addExcludedPreexistingRecordsGauge(now, all);
     RecordKindSpecificMetrics.addKindSpecificMetricsToScrape(now.feeds(), all);
     PoundAndKernelWriteMetrics.addToScrape(now, all);
     addQueueMetrics(now, all);
@@ -195,7 +195,7 @@ final class StatusMetricsCollector implements MultiCollector {
         status.feeds().stream().map(f -> new Point(f.malformed(), f.feed())));
   }
 
-  private static void addGaugeOfRecordsExcludedByAdoptSetting(
+  private static void addExcludedPreexistingRecordsGauge(
       NodeStatus status, MetricsBuilder builder) {
     builder.gauge(
         "ssyncd_feed_not_adopted",

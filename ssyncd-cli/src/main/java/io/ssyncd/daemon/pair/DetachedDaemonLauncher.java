@@ -83,8 +83,8 @@ public final class DetachedDaemonLauncher {
       if (logFile.toAbsolutePath().getParent() != null) {
         Files.createDirectories(logFile.toAbsolutePath().getParent());
       }
-      createLogFileOrRejectUnsafeLink(logFile);
-      createLogFileOrRejectUnsafeLink(startupOutput);
+      createOrReuseLogFileSafely(logFile);
+      createOrReuseLogFileSafely(startupOutput);
       daemon = launchDaemonProcess(startupOutput, args);
     } catch (IOException e) {
       err.println("ssyncd: cannot start the daemon in the background: " + ErrorText.describe(e));
@@ -100,7 +100,7 @@ public final class DetachedDaemonLauncher {
       }
       Optional<JsonNode> response = OneShotControlClient.send(socket, "ping");
       if (response.isPresent() && response.get().path("pid").asLong() == daemon.pid()) {
-        return awaitLeadershipIfMasterAndPrintOutput(daemon, response.get(), startupOutput);
+        return awaitAndReportDaemonStartup(daemon, response.get(), startupOutput);
       }
     }
     err.println(
@@ -124,7 +124,7 @@ public final class DetachedDaemonLauncher {
    * @throws IOException if the file cannot be created, or is a link that another user could have
    *     planted
    */
-  static void createLogFileOrRejectUnsafeLink(Path file) throws IOException {
+  static void createOrReuseLogFileSafely(Path file) throws IOException {
     try {
       Files.createFile(file);
     } catch (FileAlreadyExistsException e) {
@@ -135,8 +135,8 @@ public final class DetachedDaemonLauncher {
     }
   }
 
-  private int awaitLeadershipIfMasterAndPrintOutput(
-      Process daemon, JsonNode response, Path startupOutput) throws InterruptedException {
+  private int awaitAndReportDaemonStartup(Process daemon, JsonNode response, Path startupOutput)
+      throws InterruptedException {
     if (response.hasNonNull("waiting")) {
       err.println(
           "ssyncd: the daemon is running, but is not in the cluster yet. "

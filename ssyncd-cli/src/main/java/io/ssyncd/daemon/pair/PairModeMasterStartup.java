@@ -16,7 +16,7 @@ final class PairModeMasterStartup {
 
   private PairModeMasterStartup() {}
 
-  static Settings createNewClusterSettingsAndSaveOptions(PairModeMemberConfig memberConfig)
+  static Settings prepareNewCluster(PairModeMemberConfig memberConfig)
       throws PairModeStartupException {
     String cluster = randomClusterName();
     String name =

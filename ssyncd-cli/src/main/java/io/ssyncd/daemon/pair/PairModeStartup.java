@@ -47,19 +47,17 @@ public final class PairModeStartup {
    * @throws PairModeStartupException if the options or the data directory do not allow the member
    *     to start
    */
-  public static Optional<Settings> buildSettingsAndJoinMasterIfNeeded(
+  public static Optional<Settings> prepareToCreateOrJoinCluster(
       PairModeOptions options, Runnable onControlSocketReady)
       throws PairModeStartupException, InterruptedException {
     awaitPreviousDaemonExit(options);
     PairModeMemberConfig node = PairModeMemberConfig.of(options);
     if (node.master().isEmpty()) {
-      return Optional.of(PairModeMasterStartup.createNewClusterSettingsAndSaveOptions(node));
+      return Optional.of(PairModeMasterStartup.prepareNewCluster(node));
     }
     PairModeBackupStartup start = new PairModeBackupStartup(node, node.master().get());
     Optional<Settings> known = start.loadSettingsIfAlreadyJoined();
-    return known.isPresent()
-        ? known
-        : retryJoinUntilAcceptedOrQuitCommand(options, start, onControlSocketReady);
+    return known.isPresent() ? known : joinMasterWithRetries(options, start, onControlSocketReady);
   }
 
   /**
@@ -100,7 +98,7 @@ public final class PairModeStartup {
     }
   }
 
-  private static Optional<Settings> retryJoinUntilAcceptedOrQuitCommand(
+  private static Optional<Settings> joinMasterWithRetries(
       PairModeOptions options, PairModeBackupStartup backupStartup, Runnable onControlSocketReady)
       throws PairModeStartupException, InterruptedException {
     CountDownLatch quit = new CountDownLatch(1);

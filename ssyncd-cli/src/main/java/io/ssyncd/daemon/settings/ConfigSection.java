@@ -147,7 +147,7 @@ final class ConfigSection implements KindSettings {
   @Override
   public String string(String key, String fallback) {
     keyRecorder.recordOptionalKey(fullKeyPath(key), "text", fallback);
-    return readOrDefaultAndRememberValue(key, fallback, () -> valueAsConfig(key).getString("v"));
+    return readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getString("v"));
   }
 
   @Override
@@ -167,7 +167,7 @@ final class ConfigSection implements KindSettings {
       return "";
     }
     return checkNotSetToEmptyString(
-        key, readOrDefaultAndRememberValue(key, "", () -> valueAsConfig(key).getString("v")));
+        key, readAndStoreEffectiveValue(key, "", () -> valueAsConfig(key).getString("v")));
   }
 
   /**
@@ -184,14 +184,14 @@ final class ConfigSection implements KindSettings {
   @Override
   public boolean bool(String key, boolean fallback) {
     keyRecorder.recordOptionalKey(fullKeyPath(key), "true or false", Boolean.toString(fallback));
-    return readOrDefaultAndRememberValue(key, fallback, () -> valueAsConfig(key).getBoolean("v"));
+    return readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getBoolean("v"));
   }
 
   @Override
   public int integer(String key, int fallback, int min, int max) {
     keyRecorder.recordOptionalKey(
         fullKeyPath(key), "number, " + min + " to " + max, Integer.toString(fallback));
-    int number = readOrDefaultAndRememberValue(key, fallback, () -> valueAsConfig(key).getInt("v"));
+    int number = readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getInt("v"));
     return checkRangeOrUseFallback(
         key, number, fallback, number >= min && number <= max, min + " and " + max);
   }
@@ -202,8 +202,7 @@ final class ConfigSection implements KindSettings {
         fullKeyPath(key),
         "size, " + SettingsReference.formatSize(min) + " to " + SettingsReference.formatSize(max),
         SettingsReference.formatSize(fallback));
-    long size =
-        readOrDefaultAndRememberValue(key, fallback, () -> valueAsConfig(key).getBytes("v"));
+    long size = readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getBytes("v"));
     return checkRangeOrUseFallback(
         key,
         size,
@@ -222,7 +221,7 @@ final class ConfigSection implements KindSettings {
             + SettingsReference.formatDuration(max),
         SettingsReference.formatDuration(fallback));
     Duration time =
-        readOrDefaultAndRememberValue(key, fallback, () -> valueAsConfig(key).getDuration("v"));
+        readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getDuration("v"));
     boolean fits = time.compareTo(min) >= 0 && time.compareTo(max) <= 0;
     return checkRangeOrUseFallback(
         key,
@@ -247,8 +246,7 @@ final class ConfigSection implements KindSettings {
   @Override
   public List<String> strings(String key, List<String> fallback) {
     keyRecorder.recordOptionalKey(fullKeyPath(key), "list", String.join(", ", fallback));
-    return readOrDefaultAndRememberValue(
-        key, fallback, () -> valueAsConfig(key).getStringList("v"));
+    return readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getStringList("v"));
   }
 
   /** Returns whether the value is {@code []}, as opposed to missing or of another type. */
@@ -344,7 +342,7 @@ final class ConfigSection implements KindSettings {
     return value.atKey("v");
   }
 
-  private <T> T readOrDefaultAndRememberValue(String key, T fallback, Supplier<T> read) {
+  private <T> T readAndStoreEffectiveValue(String key, T fallback, Supplier<T> read) {
     T found = readOrDefault(key, fallback, read);
     values.put(
         fullKeyPath(key),

@@ -48,7 +48,7 @@ record RecordKindSection(
    * Returns a warning if an xt_recent or nftables section exists but omits the key {@code enabled}.
    * An explicit {@code false} is deliberate and causes no warning.
    */
-  static Optional<Warning> warningIfEnabledKeyIsMissing(Kind kind, ConfigSection section) {
+  static Optional<Warning> warningIfImplicitlyDisabled(Kind kind, ConfigSection section) {
     if (kind.isProxy() || !section.present() || section.has("enabled")) {
       return Optional.empty();
     }

@@ -112,7 +112,7 @@ public final class SettingsFile {
    * Runs the parser only to record which keys it requests, for generating the configuration
    * reference. Validation errors are ignored.
    */
-  static void recordKeysReadByParser(ConfigObject file, ConfigReferenceKeyRecorder keyRecorder) {
+  static void discoverConfigKeys(ConfigObject file, ConfigReferenceKeyRecorder keyRecorder) {
     SettingsFile reader = new SettingsFile(Path.of(""));
     Settings unused =
         reader.readSettings(
@@ -134,7 +134,7 @@ public final class SettingsFile {
               ConfigSection section = ssyncd.section(kind.word());
               RecordKindSection common = RecordKindSection.read(kind, section);
               kinds.put(kind, common);
-              RecordKindSection.warningIfEnabledKeyIsMissing(kind, section)
+              RecordKindSection.warningIfImplicitlyDisabled(kind, section)
                   .ifPresent(notEnabled::add);
               endpoints.add(reader.read(section, common.maxRecords(), dataDir));
               section.reportUnknownKeysRecursively();

@@ -65,7 +65,7 @@ public final class SettingsReference {
     for (Kind kind : RecordKinds.readersByKind().keySet()) {
       file = file.withValue("ssyncd." + kind.word(), loadSampleConfigSection(kind));
     }
-    SettingsFile.recordKeysReadByParser(file.root(), keys);
+    SettingsFile.discoverConfigKeys(file.root(), keys);
     Map<String, ConfigReferenceKeyRecorder.KeySpec> keySpecs = new java.util.TreeMap<>();
     keys.recordedKeysExceptSections()
         .forEach((path, spec) -> keySpecs.put(path.replaceFirst("^ssyncd\\.", ""), spec));

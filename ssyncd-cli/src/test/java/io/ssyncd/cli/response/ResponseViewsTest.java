@@ -24,7 +24,7 @@ class ResponseViewsTest {
     assertThat(status.standbySyncStatuses()).isEmpty();
     assertThat(status.recordCountsByKindThenFarmOrTable()).isEmpty();
     assertThat(status.keepalived().vipLocation()).isEqualTo("unwatched");
-    assertThat(status.localWriteStatusForIngestStatus(3).hasLastWriteError()).isFalse();
+    assertThat(status.poundOrKernelWriteStatusAt(3).hasLastWriteError()).isFalse();
   }
 
   @Test

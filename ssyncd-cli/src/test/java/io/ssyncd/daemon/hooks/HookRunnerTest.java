@@ -100,17 +100,17 @@ class HookRunnerTest {
             "echo runs >> " + dir + "/out",
             "until [ -e " + dir + "/go ]; do sleep 0.05; done");
     commands.put(HookEvent.DRAINING, List.of(program));
-    assertThat(startRunner().isFollowerWithNoPendingHooks()).as("before any state").isTrue();
+    assertThat(startRunner().isIdleAndNotLeader()).as("before any state").isTrue();
     hooks.changed(state(NodeState.ELECTED, NodeState.FOLLOWER));
-    assertThat(hooks.isFollowerWithNoPendingHooks()).isFalse();
+    assertThat(hooks.isIdleAndNotLeader()).isFalse();
 
     hooks.changed(state(NodeState.DRAINING, NodeState.ELECTED));
-    assertThat(hooks.isFollowerWithNoPendingHooks()).isFalse();
+    assertThat(hooks.isIdleAndNotLeader()).isFalse();
     await().atMost(WAIT_TIMEOUT).until(() -> !hookOutput().isEmpty());
-    assertThat(hooks.isFollowerWithNoPendingHooks()).isFalse();
+    assertThat(hooks.isIdleAndNotLeader()).isFalse();
 
     Files.createFile(dir.resolve("go"));
-    await().atMost(WAIT_TIMEOUT).until(hooks::isFollowerWithNoPendingHooks);
+    await().atMost(WAIT_TIMEOUT).until(hooks::isIdleAndNotLeader);
   }
 
   @Test
@@ -123,7 +123,7 @@ class HookRunnerTest {
     hooks.changed(state(NodeState.DRAINING, NodeState.WRITING));
     hooks.onDatasetBecameWritable("late");
 
-    await().atMost(WAIT_TIMEOUT).until(hooks::isFollowerWithNoPendingHooks);
+    await().atMost(WAIT_TIMEOUT).until(hooks::isIdleAndNotLeader);
     assertThat(hookOutput()).containsExactly("any writing", "own data-live www", "any draining");
   }
 

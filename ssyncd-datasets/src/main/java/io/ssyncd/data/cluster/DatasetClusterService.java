@@ -148,9 +148,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
             worker == null
                 ? Readiness.unavailable("the dataset is missing from data.sets on this member")
                 : worker.failoverReadiness(
-                    catalogue,
-                    currentSupervisor.view.leaderHasUnreplicatedMountsOrSubvolumes(
-                        set, catalogue)));
+                    catalogue, currentSupervisor.view.leaderHasUnreplicatedPaths(set, catalogue)));
       }
     }
     return subjects;

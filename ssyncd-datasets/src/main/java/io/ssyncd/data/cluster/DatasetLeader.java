@@ -198,7 +198,7 @@ final class DatasetLeader {
 
   private DatasetCatalogue startOrResumeDatasetTakeover(DatasetCatalogue catalogue, long epoch)
       throws IOException {
-    if (takeover == null || !takeover.isBasedOnCatalogue(catalogue)) {
+    if (takeover == null || !takeover.wasStartedWithCatalogue(catalogue)) {
       takeover = new DatasetTakeover(cluster, local, replicaUpdater, catalogue);
     }
     try {

@@ -65,7 +65,7 @@ final class DatasetReadiness {
     }
     if (!catalogue.liveMember().equals(cluster.self)) {
       if (!state.diskStatus.promotionBlockers().isEmpty()
-          || (lastFailure != null && replicaUpdater.hasFailedToClearLivePathOrRollBack())) {
+          || (lastFailure != null && replicaUpdater.hasDiskErrorThatBlocksFailover())) {
         return Readiness.unavailable(
             "the dataset would fail to go live (become writable) if this member became leader"
                 + " (data-failed)");

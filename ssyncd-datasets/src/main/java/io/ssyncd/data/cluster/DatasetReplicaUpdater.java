@@ -54,7 +54,7 @@ final class DatasetReplicaUpdater {
    * applications use, or failed to roll back a diverged replica. A failover to this member needs
    * both steps, so it would fail too.
    */
-  boolean hasFailedToClearLivePathOrRollBack() {
+  boolean hasDiskErrorThatBlocksFailover() {
     return livePathBlocked;
   }
 

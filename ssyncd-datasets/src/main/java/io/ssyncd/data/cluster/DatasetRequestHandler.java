@@ -50,7 +50,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
       case RemoteDatasetClient.OFFER ->
           sendOffer(
               requester,
-              awaitResultWhileSendingKeepAlives(
+              awaitTaskWithKeepAlives(
                   set.submitRequestForNewerSnapshot(
                       member,
                       DatasetCodec.readOptionalGeneration(in),
@@ -60,11 +60,11 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
       case RemoteDatasetClient.RELEASE ->
           sendOffer(
               requester,
-              awaitResultWhileSendingKeepAlives(
+              awaitTaskWithKeepAlives(
                   set.submitHandoverToNewLeader(in.readLong(), DatasetCodec.readCatalogue(in)), to),
               to);
       case RemoteDatasetClient.SNAPSHOT ->
-          to.write(awaitResultWhileSendingKeepAlives(set.submitTakeSnapshot(), to).encode());
+          to.write(awaitTaskWithKeepAlives(set.submitTakeSnapshot(), to).encode());
       case RemoteDatasetClient.SEND ->
           Optional.ofNullable(offers.get(requester))
               .orElseThrow(
@@ -99,8 +99,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
    * Waits for a task, and sends a keep-alive to the requester every second. After a timeout or
    * disconnect, cancels the task if it has not started.
    */
-  private static <T> T awaitResultWhileSendingKeepAlives(Future<T> work, OutputStream to)
-      throws IOException {
+  private static <T> T awaitTaskWithKeepAlives(Future<T> work, OutputStream to) throws IOException {
     try {
       for (int i = 0; i < TIMEOUT_SECONDS; i++) {
         if (BlockingWaits.pollUntil(work::isDone, Duration.ofSeconds(1))) {

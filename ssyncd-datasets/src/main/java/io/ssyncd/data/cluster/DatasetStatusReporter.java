@@ -51,7 +51,7 @@ record DatasetStatusReporter(DatasetLogAndPeerAccess cluster, Map<String, Datase
    * Returns whether the leader's copy of the dataset has nested mounts or subvolumes that are not
    * replicated.
    */
-  boolean leaderHasUnreplicatedMountsOrSubvolumes(String datasetName, DatasetCatalogue catalogue) {
+  boolean leaderHasUnreplicatedPaths(String datasetName, DatasetCatalogue catalogue) {
     return cluster.isReachableNonWitness(catalogue.liveMember())
         && datasetStateOn(catalogue.liveMember(), datasetName)
             .filter(DatasetMemberStatus.LocalCopyState::hasUnreplicatedPaths)

@@ -84,11 +84,11 @@ final class DatasetSupervisor {
       workers.values().forEach(DatasetWorker::startThread);
       var unused =
           scheduler.scheduleWithFixedDelay(
-              this::advertiseMemberStatusAndWakeWorkers, 0, TICK_MS, TimeUnit.MILLISECONDS);
+              this::superviseWorkers, 0, TICK_MS, TimeUnit.MILLISECONDS);
     }
   }
 
-  private void advertiseMemberStatusAndWakeWorkers() {
+  private void superviseWorkers() {
     try {
       long epoch = cluster.currentLeaderEpoch();
       SortedMap<String, DatasetMemberStatus.LocalCopyState> states = new TreeMap<>();
@@ -195,8 +195,7 @@ final class DatasetSupervisor {
   void awaitNextLeaderCatchUp(String successor) throws IOException {
     long began = System.nanoTime();
     for (String set : workers.keySet().stream().filter(view::isDatasetWritableOnLeader).toList()) {
-      boolean knownIncomplete =
-          view.leaderHasUnreplicatedMountsOrSubvolumes(set, cluster.requireCatalogue(set));
+      boolean knownIncomplete = view.leaderHasUnreplicatedPaths(set, cluster.requireCatalogue(set));
       try {
         // Cancel the leadership transfer if this snapshot reveals a new mount or subvolume inside
         // the dataset. Nested mounts and subvolumes are not replicated, so the successor would lack
@@ -270,9 +269,7 @@ final class DatasetSupervisor {
       if (port != null && System.nanoTime() - successorSeenNanos < ELECTION_WAIT.toNanos()) {
         long began = System.nanoTime();
         BooleanSupplier allReleased =
-            () ->
-                workers.values().stream()
-                    .noneMatch(DatasetWorker::holdsLiveDatasetNotYetHandedOver);
+            () -> workers.values().stream().noneMatch(DatasetWorker::stillHoldsLiveDataset);
         if (!BlockingWaits.pollUntil(
                 () ->
                     (allReleased.getAsBoolean()

@@ -55,7 +55,7 @@ final class DatasetTakeover {
     this.throttle = new TransferThrottle(cluster.config.streams(), cluster.config.bytesPerSecond());
   }
 
-  boolean isBasedOnCatalogue(DatasetCatalogue expectedCatalogue) {
+  boolean wasStartedWithCatalogue(DatasetCatalogue expectedCatalogue) {
     return catalogue.equals(expectedCatalogue);
   }
 

@@ -138,7 +138,7 @@ final class DatasetWorker {
    * Returns whether the Raft log names this member as the holder of the writable dataset, and no
    * newer leader has asked this member to hand the dataset over yet.
    */
-  boolean holdsLiveDatasetNotYetHandedOver() {
+  boolean stillHoldsLiveDataset() {
     DatasetCatalogue catalogue = cluster.findCatalogue(name);
     return catalogue != null
         && catalogue.liveMember().equals(cluster.self)
@@ -168,15 +168,14 @@ final class DatasetWorker {
 
   /**
    * Queues another member's request for a newer snapshot on the dataset's thread. See {@link
-   * SnapshotRequestResponder#offerGenerationIfRequesterIsBehind}.
+   * SnapshotRequestResponder#offerNewerSnapshotIfAny}.
    */
   Future<Optional<OfferedGeneration>> submitRequestForNewerSnapshot(
       String member,
       @Nullable Generation requesterNewest,
       @Nullable Generation generationToResume) {
     return submit(
-        () ->
-            offers.offerGenerationIfRequesterIsBehind(member, requesterNewest, generationToResume));
+        () -> offers.offerNewerSnapshotIfAny(member, requesterNewest, generationToResume));
   }
 
   /**
@@ -239,7 +238,7 @@ final class DatasetWorker {
     long epoch = cluster.currentLeaderEpoch();
     long began = System.nanoTime();
     try {
-      Duration pause = takeOrPullSnapshotAndGetNextDelay();
+      Duration pause = runReplicationCycle();
       state.failure = null;
       retryDelay.reset();
       return pause;
@@ -264,7 +263,7 @@ final class DatasetWorker {
     }
   }
 
-  private Duration takeOrPullSnapshotAndGetNextDelay() throws IOException {
+  private Duration runReplicationCycle() throws IOException {
     if (cluster.findCatalogue(name) == null) {
       local.disk.checkHostRequirements();
       return IDLE_INTERVAL;
@@ -276,7 +275,7 @@ final class DatasetWorker {
       log.debug("Dataset {}: replication is paused until there is a quorum.", name, e);
       return MIN_RETRY_DELAY;
     }
-    recoverDiskAndCheckForUsableCopy();
+    recoverAndInspectLocalCopy();
     DatasetLeader.LeadershipTerm now = leader.currentTermIfLeader();
     try {
       if (now != null) {
@@ -302,7 +301,7 @@ final class DatasetWorker {
     }
   }
 
-  private void recoverDiskAndCheckForUsableCopy() throws IOException {
+  private void recoverAndInspectLocalCopy() throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     try {
       // A standby checks the host's requirements in every cycle. While idle, it runs no other

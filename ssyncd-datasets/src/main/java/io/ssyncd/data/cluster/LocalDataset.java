@@ -166,7 +166,7 @@ final class LocalDataset {
     List<DatasetSnapshot> held = disk.snapshots();
     Optional<DatasetSnapshot> common =
         newestSnapshot(
-            held.stream().filter(each -> isInLiveDatasetHistory(each, catalogue)).toList());
+            held.stream().filter(each -> isSnapshotInLeaderHistory(each, catalogue)).toList());
     if (common.isEmpty() || findUncommittedGeneration(catalogue, held).isEmpty()) {
       rollBackToSnapshot(held, common, catalogue);
     }
@@ -177,7 +177,7 @@ final class LocalDataset {
    * name as well as the ID, because two btrfs snapshots with different contents can have the same
    * ID.
    */
-  private static boolean isInLiveDatasetHistory(
+  private static boolean isSnapshotInLeaderHistory(
       DatasetSnapshot localSnapshot, DatasetCatalogue catalogue) {
     return catalogue
         .retainedSnapshotsAndIncrementalBases()

@@ -35,7 +35,7 @@ final class SnapshotRequestResponder {
    * @param generationToResume a snapshot whose interrupted transfer the requesting member wants to
    *     resume
    */
-  Optional<OfferedGeneration> offerGenerationIfRequesterIsBehind(
+  Optional<OfferedGeneration> offerNewerSnapshotIfAny(
       String member, @Nullable Generation requesterNewest, @Nullable Generation generationToResume)
       throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
@@ -59,7 +59,7 @@ final class SnapshotRequestResponder {
           catalogue.withUpdatedReplicaState(
               member, requesterNewest, newer, System.currentTimeMillis()));
     }
-    return createOfferIfGenerationPresent(newer);
+    return prepareToSendSnapshotIfAny(newer);
   }
 
   /**
@@ -83,11 +83,11 @@ final class SnapshotRequestResponder {
     state.releasedToEpoch = epoch;
     state.liveEpoch = 0;
     local.disk.recoverInterruptedOperations(epoch);
-    return createOfferIfGenerationPresent(local.takeOfflineAndGetFinalSnapshot(catalogue));
+    return prepareToSendSnapshotIfAny(local.takeOfflineAndGetFinalSnapshot(catalogue));
   }
 
-  private Optional<OfferedGeneration> createOfferIfGenerationPresent(
-      @Nullable Generation generation) throws IOException {
+  private Optional<OfferedGeneration> prepareToSendSnapshotIfAny(@Nullable Generation generation)
+      throws IOException {
     return generation == null
         ? Optional.empty()
         : Optional.of(

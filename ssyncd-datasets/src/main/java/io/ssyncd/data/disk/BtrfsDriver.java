@@ -271,7 +271,7 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public void convertLiveDatasetToReplica(long epoch) throws IOException {
-    retired.queueForDelayedDeletionOrPreserve(
+    retired.scheduleDeletionIfSafe(
         offlinePath, lastTaken == null ? 0 : lastTaken.btrfsTransactionId(), nfsExports, epoch);
     lastTaken = null;
   }

@@ -120,7 +120,7 @@ final class BtrfsPreservedCopies {
         roots.add(entry);
       }
     }
-    SafeToDeleteProof proof = SafeToDeleteProof.forPreservedCopyDroppedByOperator(naming, name);
+    SafeToDeleteProof proof = SafeToDeleteProof.forDropCommand(naming, name);
     for (Path top : roots) {
       for (String mount : ProcMountInfoReader.mountPointsWithin(top)) {
         proof = proof.withReasonsToKeep(List.of("a file system is mounted at " + mount));

@@ -51,7 +51,7 @@ final class CrashSafeZfsReplicaOperations {
    * Rolls the replica back to the given snapshot without losing newer data. The current replica is
    * kept for the operator as a preserved copy, and a clone of the snapshot becomes the new replica.
    */
-  void preserveReplicaAndReplaceItWithClone(GenerationName targetSnapshot, long epoch)
+  void rollBackReplicaPreservingNewerData(GenerationName targetSnapshot, long epoch)
       throws IOException {
     zfs.run("rename", pool.replica, rewindPrefix + targetSnapshot.snapshotName());
     finishPendingRollbackOrReceive(epoch);
@@ -62,7 +62,7 @@ final class CrashSafeZfsReplicaOperations {
    * as the newest former replica.
    */
   void preserveEntireReplica(long epoch) throws IOException {
-    for (String earlier : listPreservedCopiesOfEntireReplicas()) {
+    for (String earlier : listPreservedReplicas()) {
       zfs.run("set", REPLACED_PROPERTY + "=" + EARLIER, earlier);
     }
     zfs.run("set", REPLACED_PROPERTY + "=" + LATEST, pool.replica);
@@ -73,7 +73,7 @@ final class CrashSafeZfsReplicaOperations {
    * Returns the names of the former replicas that were replaced as a whole and are kept as
    * preserved copies until an operator drops them.
    */
-  List<String> listPreservedCopiesOfEntireReplicas() throws IOException {
+  List<String> listPreservedReplicas() throws IOException {
     List<String> replaced = new ArrayList<>();
     for (String name : pool.listReplicaAndPreservedCopyNames()) {
       String dataset = pool.copies + "/" + name;
@@ -90,7 +90,7 @@ final class CrashSafeZfsReplicaOperations {
    * an empty list if there is none.
    */
   List<ZfsDatasetInfo> listDatasetsOfLastPreservedReplica() throws IOException {
-    for (String dataset : listPreservedCopiesOfEntireReplicas()) {
+    for (String dataset : listPreservedReplicas()) {
       if (pool.getProperty(REPLACED_PROPERTY, dataset).equals(LATEST)) {
         return pool.listTree(dataset);
       }
@@ -130,7 +130,7 @@ final class CrashSafeZfsReplicaOperations {
         Optional<GenerationName> complete =
             GenerationName.fromSnapshotName(pool.getProperty(ZfsPool.COMPLETE_PROPERTY, dataset));
         if (complete.isPresent()) {
-          moveDatasetsAtWrongPathsOutOfReplica(complete.get(), epoch);
+          moveMisplacedDatasetsOutOfReplica(complete.get(), epoch);
           moveDatasetsFromStagingAreaToReplica(complete.get());
           deletion.destroyOrPreserveHalfReceivedDatasets(epoch);
         }
@@ -172,7 +172,7 @@ final class CrashSafeZfsReplicaOperations {
    * Moves each misplaced dataset, with its descendants, out of the replica. A dataset is misplaced
    * if the received snapshot has it at another path, or does not contain it.
    */
-  private void moveDatasetsAtWrongPathsOutOfReplica(GenerationName name, long epoch)
+  private void moveMisplacedDatasetsOutOfReplica(GenerationName name, long epoch)
       throws IOException {
     Set<String> staying = new HashSet<>(Set.of(pool.copies));
     Deque<ZfsDatasetInfo> leaving = new ArrayDeque<>();

@@ -70,7 +70,7 @@ final class DelayedSubvolumeDeleter {
    *     if unknown
    * @param nfsExportTableFile the export table of the kernel's NFS server
    */
-  void queueForDelayedDeletionOrPreserve(
+  void scheduleDeletionIfSafe(
       Path subvolume, long lastSnapshotTransactionId, Path nfsExportTableFile, long epoch)
       throws IOException {
     SafeToDeleteProof proof =

@@ -28,8 +28,7 @@ final class SafeToDeleteProof {
    * Returns a proof for deleting a preserved copy that the operator has asked to drop. The proof is
    * invalid if {@code name} is not the name of a preserved copy.
    */
-  static SafeToDeleteProof forPreservedCopyDroppedByOperator(
-      PreservedCopyNames copyNames, String name) {
+  static SafeToDeleteProof forDropCommand(PreservedCopyNames copyNames, String name) {
     return new SafeToDeleteProof(name, List.of())
         .withReasonToKeepIf(!copyNames.isPreservedCopyName(name), "it is not a preserved copy");
   }

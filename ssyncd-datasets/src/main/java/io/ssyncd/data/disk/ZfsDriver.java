@@ -103,7 +103,7 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public List<DatasetSnapshot> snapshots() throws IOException {
-    List<ZfsDatasetInfo> tree = pool.listReplicaDatasetsOrElseLiveDatasets();
+    List<ZfsDatasetInfo> tree = pool.listReplicaTreeOrLiveTreeIfNoReplica();
     List<DatasetSnapshot> all = new ArrayList<>();
     for (SnapshotOrBookmark top :
         tree.isEmpty() ? List.<SnapshotOrBookmark>of() : tree.get(0).ssyncdSnapshots()) {
@@ -226,7 +226,7 @@ final class ZfsDriver implements DatasetDriver {
   public void rollBackReplica(@Nullable GenerationName to, long epoch) throws IOException {
     ZfsReplicaUpdater.discardPartialTransfers(pool, epoch);
     if (to != null) {
-      layout.preserveReplicaAndReplaceItWithClone(to, epoch);
+      layout.rollBackReplicaPreservingNewerData(to, epoch);
     } else if (pool.exists(pool.replica)) {
       layout.preserveEntireReplica(epoch);
     }
@@ -243,7 +243,7 @@ final class ZfsDriver implements DatasetDriver {
           && part.snapshotsAfter(completeSnapshot).stream()
               .anyMatch(each -> each.generation().isPresent())
           && !new ZfsCleanup(pool).rollBackIfNoDataIsLost(part.name(), completeSnapshot)) {
-        layout.preserveReplicaAndReplaceItWithClone(newest, epoch);
+        layout.rollBackReplicaPreservingNewerData(newest, epoch);
         break;
       }
     }
@@ -260,7 +260,7 @@ final class ZfsDriver implements DatasetDriver {
   @Override
   public void makeAvailableToApplications(long epoch) throws IOException {
     if (pool.exists(pool.replica)) {
-      preserveDatasetOccupyingLiveName(epoch);
+      preserveConflictingDataset(epoch);
       new ZfsMountPointInspector(set, pool).preserveFilesThatMountingWouldHide(epoch);
       zfs.run("rename", pool.replica, pool.live);
     } else if (!listUnmountedLiveDatasets().isEmpty()) {
@@ -274,7 +274,7 @@ final class ZfsDriver implements DatasetDriver {
     }
   }
 
-  private void preserveDatasetOccupyingLiveName(long epoch) throws IOException {
+  private void preserveConflictingDataset(long epoch) throws IOException {
     if (pool.exists(pool.live)) {
       makeUnavailableToApplications(epoch);
     }
@@ -289,7 +289,7 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public SnapshotOffer createSnapshotOffer(GenerationName name) throws IOException {
-    return new ZfsSnapshotOffer(pool, name, pool.listReplicaDatasetsOrElseLiveDatasets());
+    return new ZfsSnapshotOffer(pool, name, pool.listReplicaTreeOrLiveTreeIfNoReplica());
   }
 
   @Override

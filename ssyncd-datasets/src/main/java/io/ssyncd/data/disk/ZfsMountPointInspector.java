@@ -37,7 +37,7 @@ final class ZfsMountPointInspector {
   ZfsMountPointInspector(Dataset set, ZfsPool pool) throws IOException {
     this.set = set;
     this.pool = pool;
-    this.tree = pool.listReplicaDatasetsOrElseLiveDatasets();
+    this.tree = pool.listReplicaTreeOrLiveTreeIfNoReplica();
     this.mounts = pool.mounts.read();
     String liveParent = ZfsPool.parentDatasetName(pool.live);
     if (tree.isEmpty() || !pool.exists(liveParent)) {
@@ -63,8 +63,7 @@ final class ZfsMountPointInspector {
   List<String> mountPointsWithStrayFiles() throws IOException {
     List<String> strays = new ArrayList<>();
     for (MountPoint point : findOutermostUnmountedMountPoints()) {
-      if (containsFilesNotExcludedByConfig(
-          point, point.path(), toPathAccessibleToThisProcess(point.path()))) {
+      if (containsStrayFiles(point, point.path(), toPathAccessibleToThisProcess(point.path()))) {
         strays.add(point.path().toString());
       }
     }
@@ -107,7 +106,7 @@ final class ZfsMountPointInspector {
         }
       }
     }
-    obstacles.addAll(findReasonsMountPointsCannotBeCleared(mountPointsWithStrayFiles()));
+    obstacles.addAll(explainUnmovableStrayFiles(mountPointsWithStrayFiles()));
     return obstacles;
   }
 
@@ -117,7 +116,7 @@ final class ZfsMountPointInspector {
    */
   void preserveFilesThatMountingWouldHide(long epoch) throws IOException {
     List<String> strays = mountPointsWithStrayFiles();
-    List<String> immovable = findReasonsMountPointsCannotBeCleared(strays);
+    List<String> immovable = explainUnmovableStrayFiles(strays);
     if (!immovable.isEmpty()) {
       throw DatasetException.refused(String.join("; ", immovable));
     }
@@ -168,8 +167,7 @@ final class ZfsMountPointInspector {
         .toList();
   }
 
-  private List<String> findReasonsMountPointsCannotBeCleared(
-      List<String> mountPointsWithStrayFiles) {
+  private List<String> explainUnmovableStrayFiles(List<String> mountPointsWithStrayFiles) {
     List<String> reasons = new ArrayList<>();
     for (String stray : mountPointsWithStrayFiles) {
       Path parent = Path.of(stray).getParent();
@@ -191,7 +189,7 @@ final class ZfsMountPointInspector {
    * Returns whether a directory tree contains any file. Empty directories do not count, because
    * packages and earlier mounts leave them behind.
    */
-  private boolean containsFilesNotExcludedByConfig(
+  private boolean containsStrayFiles(
       MountPoint point, Path pathInZfsNamespace, Path locallyAccessiblePath) throws IOException {
     if (!Files.isDirectory(locallyAccessiblePath, NOFOLLOW_LINKS)) {
       return Files.exists(locallyAccessiblePath, NOFOLLOW_LINKS);
@@ -199,8 +197,7 @@ final class ZfsMountPointInspector {
     try (DirectoryStream<Path> entries = Files.newDirectoryStream(locallyAccessiblePath)) {
       for (Path entry : entries) {
         Path below = pathInZfsNamespace.resolve(entry.getFileName());
-        if (!isConfiguredAsUnreplicated(point, below)
-            && containsFilesNotExcludedByConfig(point, below, entry)) {
+        if (!isConfiguredAsUnreplicated(point, below) && containsStrayFiles(point, below, entry)) {
           return true;
         }
       }

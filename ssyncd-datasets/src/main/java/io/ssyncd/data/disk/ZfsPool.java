@@ -176,7 +176,7 @@ final class ZfsPool {
    */
   List<String> usedPreservedCopyNames() throws IOException {
     Stream<String> snapshots =
-        listReplicaDatasetsOrElseLiveDatasets().stream()
+        listReplicaTreeOrLiveTreeIfNoReplica().stream()
             .flatMap(part -> part.snapshots().stream())
             .map(each -> each.name().substring(each.name().indexOf('@') + 1))
             .filter(copyNames::isPreservedCopyName);
@@ -186,7 +186,7 @@ final class ZfsPool {
   }
 
   /** Returns the dataset tree of the replica, or of the live dataset if there is no replica. */
-  List<ZfsDatasetInfo> listReplicaDatasetsOrElseLiveDatasets() throws IOException {
+  List<ZfsDatasetInfo> listReplicaTreeOrLiveTreeIfNoReplica() throws IOException {
     List<ZfsDatasetInfo> parts = listTree(replica);
     return parts.isEmpty() ? listTree(live) : parts;
   }

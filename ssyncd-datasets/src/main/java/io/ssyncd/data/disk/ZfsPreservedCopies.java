@@ -54,7 +54,7 @@ final class ZfsPreservedCopies {
     for (String name : pool.usedPreservedCopyNames()) {
       if (pool.copyNames.isPreservedCopyName(name)
           && !(pool.copyNames.isCopyNameForRemovedChildDataset(name)
-              && ZfsSnapshotPruner.allHaveSsyncdSnapshotsAndNoOthers(
+              && ZfsSnapshotPruner.isEachDatasetSnapshottedOnlyBySsyncd(
                   pool.listTree(pool.copies + "/" + name)))) {
         names.add(name);
       }
@@ -131,8 +131,7 @@ final class ZfsPreservedCopies {
   /** Destroys a preserved copy, and returns the names of its datasets, snapshots and directory. */
   List<String> destroyPreservedCopy(String name, boolean dryRun) throws IOException {
     pool.invalidateCache();
-    SafeToDeleteProof proof =
-        SafeToDeleteProof.forPreservedCopyDroppedByOperator(pool.copyNames, name);
+    SafeToDeleteProof proof = SafeToDeleteProof.forDropCommand(pool.copyNames, name);
     proof.requireDeletionAllowed();
     String top = pool.copies + "/" + name;
     List<String> all = new ArrayList<>();
@@ -142,7 +141,7 @@ final class ZfsPreservedCopies {
     }
     boolean isDataset = !all.isEmpty();
     List<String> snapshots =
-        pool.listReplicaDatasetsOrElseLiveDatasets().stream()
+        pool.listReplicaTreeOrLiveTreeIfNoReplica().stream()
             .flatMap(part -> part.snapshots().stream())
             .map(SnapshotOrBookmark::name)
             .filter(each -> each.endsWith("@" + name))

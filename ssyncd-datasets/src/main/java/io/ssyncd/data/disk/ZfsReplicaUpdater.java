@@ -130,7 +130,7 @@ final class ZfsReplicaUpdater {
               + " uses it as the replica: {}",
           e.getMessage());
       discardPartialTransfers(pool, epoch);
-      layout.preserveReplicaAndReplaceItWithClone(common.get().generation().orElseThrow(), epoch);
+      layout.rollBackReplicaPreservingNewerData(common.get().generation().orElseThrow(), epoch);
       transferWithFullCopyFallback();
     }
   }
@@ -249,7 +249,7 @@ final class ZfsReplicaUpdater {
    * preserves one more replica, so a recurring failure could otherwise fill the pool.
    */
   private void failIfTooManyPreservedReplicas() throws IOException {
-    List<String> replaced = layout.listPreservedCopiesOfEntireReplicas();
+    List<String> replaced = layout.listPreservedReplicas();
     if (replaced.size() >= MAX_REPLACED_COPIES) {
       throw DatasetException.refused(
           "ssyncd does not pull another full copy while the preserved copies "
@@ -296,7 +296,7 @@ final class ZfsReplicaUpdater {
             .allMatch(each -> each.generation().isEmpty())) {
       return replicaTree;
     }
-    layout.preserveReplicaAndReplaceItWithClone(common.get().generation().orElseThrow(), epoch);
+    layout.rollBackReplicaPreservingNewerData(common.get().generation().orElseThrow(), epoch);
     return pool.listTree(pool.replica);
   }
 

@@ -45,7 +45,7 @@ final class ZfsSnapshotPruner {
       ZfsPool pool, List<DatasetSnapshot> localSnapshots, @Nullable UnchangedSnapshot duplicate)
       throws IOException {
     this.pool = pool;
-    this.tree = pool.listReplicaDatasetsOrElseLiveDatasets();
+    this.tree = pool.listReplicaTreeOrLiveTreeIfNoReplica();
     this.localSnapshots = localSnapshots;
     this.duplicate = duplicate;
     this.origins = pool.listSnapshotsWithClones();
@@ -93,7 +93,7 @@ final class ZfsSnapshotPruner {
             .toList()) {
       pool.invalidateCache();
       List<ZfsDatasetInfo> deleted = pool.listTree(pool.copies + "/" + name);
-      if (allHaveSsyncdSnapshotsAndNoOthers(deleted)
+      if (isEachDatasetSnapshottedOnlyBySsyncd(deleted)
           && Collections.disjoint(generationNamesOfAllSnapshots(deleted), retained)
           && deleted.stream()
               .flatMap(part -> part.snapshots().stream())
@@ -157,7 +157,7 @@ final class ZfsSnapshotPruner {
   /**
    * Returns whether every dataset has at least one ssyncd snapshot and no snapshots of other tools.
    */
-  static boolean allHaveSsyncdSnapshotsAndNoOthers(List<ZfsDatasetInfo> datasets) {
+  static boolean isEachDatasetSnapshottedOnlyBySsyncd(List<ZfsDatasetInfo> datasets) {
     return datasets.stream()
         .allMatch(
             part ->

@@ -73,8 +73,7 @@ class ZfsOrBtrfsCommandRunnerTest {
             SafeToDeleteProof.forDataUnchangedSinceSnapshot("x", true),
             SafeToDeleteProof.forIncompleteTransferOrSnapshot("x")
                 .withReasonToKeepIf(true, "it is in use"),
-            SafeToDeleteProof.forPreservedCopyDroppedByOperator(
-                new PreservedCopyNames("www"), "www"))) {
+            SafeToDeleteProof.forDropCommand(new PreservedCopyNames("www"), "www"))) {
       assertThatThrownBy(() -> program.destroy(failing, "subvolume", "delete", "x"))
           .hasMessageContaining("is kept because");
     }

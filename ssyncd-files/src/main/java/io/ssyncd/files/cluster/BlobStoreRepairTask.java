@@ -40,7 +40,7 @@ final class BlobStoreRepairTask {
    * Rebuilds the blob store's copy of the installed version if that version's manifest is missing.
    * Publishing needs the manifest. The call is cheap if the manifest exists.
    */
-  void rebuildBlobsIfManifestMissing(@Nullable Hash installedManifestHash) {
+  void rebuildRollbackCopyIfManifestMissing(@Nullable Hash installedManifestHash) {
     if (installedManifestHash != null
         && System.nanoTime() - retryAtNanos >= 0
         && !contents.blobs().has(installedManifestHash)) {

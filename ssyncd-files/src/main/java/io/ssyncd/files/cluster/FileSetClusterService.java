@@ -86,7 +86,7 @@ public final class FileSetClusterService extends AbstractFileSetCommandService
   public void start(ClusterLink link) {
     contents
         .blobs()
-        .throttleCpuAndDiskWhile(new RecentRecordChangeDetector(link.table(), System::nanoTime));
+        .throttleCpuAndDiskWhile(new SessionActivityDetector(link.table(), System::nanoTime));
     LocalFileSets now = new LocalFileSets(treeFactory, directory, table, contents, link, timings);
     configured.forEach(now::add);
     FileSetCoordinator leader = new FileSetCoordinator(now, loop);

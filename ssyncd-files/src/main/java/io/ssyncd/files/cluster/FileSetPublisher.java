@@ -123,7 +123,7 @@ final class FileSetPublisher {
       CompletableFuture<FileSetVersion> done) {
     Runnable retry = () -> publish(collector, source, options, done);
     try {
-      FileSetVersionHistory history = historyForPublishOrNullIfDeferred(retry, done);
+      FileSetVersionHistory history = getHistoryIfAllowedToPublishNow(retry, done);
       if (history == null) {
         return;
       }
@@ -167,7 +167,7 @@ final class FileSetPublisher {
   void republishEarlierVersion(long versionNumber, CompletableFuture<FileSetVersion> done) {
     Runnable retry = () -> republishEarlierVersion(versionNumber, done);
     try {
-      FileSetVersionHistory history = historyForPublishOrNullIfDeferred(retry, done);
+      FileSetVersionHistory history = getHistoryIfAllowedToPublishNow(retry, done);
       if (history == null) {
         return;
       }
@@ -247,7 +247,7 @@ final class FileSetPublisher {
    * @param retry repeats a deferred request after the rollout
    * @return the file set's version history, or null if the request was deferred
    */
-  private @Nullable FileSetVersionHistory historyForPublishOrNullIfDeferred(
+  private @Nullable FileSetVersionHistory getHistoryIfAllowedToPublishNow(
       Runnable retry, CompletableFuture<FileSetVersion> done) throws FileSetRefusedException {
     FileSetVersionHistory history = context.table().historyOf(name);
     FileSetVersion open = history.versionBeingRolledOut();

@@ -84,7 +84,7 @@ final class FileSetReadiness {
         .filter(member -> !member.self() && member.reachable())
         .flatMap(member -> sets.peerStates().statesOf(member).entrySet().stream())
         .filter(set -> sets.findWorker(set.getKey()) == null && set.getValue().liveVersion() != 0)
-        .filter(set -> set.getValue().settingsDigest().isSetConfiguredForAllBalancers())
+        .filter(set -> set.getValue().settingsDigest().isFileSetAssignedToAllBalancers())
         .map(Map.Entry::getKey)
         .collect(Collectors.toSet());
   }

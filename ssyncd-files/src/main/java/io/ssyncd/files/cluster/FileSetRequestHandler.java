@@ -91,7 +91,7 @@ final class FileSetRequestHandler {
   private void respondWithRequestedBlobs(
       String from, FileSet set, FileSetPeerRequest request, CompletableFuture<byte[]> response) {
     try {
-      response.complete(readBlobsIfRequesterHoldsFileSet(from, set, request));
+      response.complete(readBlobsForAuthorizedMember(from, set, request));
     } catch (IOException | RuntimeException e) {
       response.completeExceptionally(e);
     }
@@ -101,7 +101,7 @@ final class FileSetRequestHandler {
    * Returns the requested file contents, but only to a member that is configured to hold the file
    * set.
    */
-  private byte[] readBlobsIfRequesterHoldsFileSet(
+  private byte[] readBlobsForAuthorizedMember(
       String requestingMember, FileSet set, FileSetPeerRequest request) throws IOException {
     if (FileSetPeerStates.membersAssignedToFileSet(context.link(), set).stream()
         .noneMatch(to -> to.name().equals(requestingMember))) {

@@ -65,12 +65,12 @@ final class FileSetStateFile {
    * Returns the last version that contains this member's edits and whose rollout is not yet known
    * to have succeeded, or 0 if there is none.
    */
-  long versionWithLocalEditsAwaitingRollout() {
+  long unconfirmedVersionWithLocalEdits() {
     return readLong(UNPROVEN);
   }
 
-  void saveVersionWithLocalEditsAwaitingRollout(long version) throws IOException {
-    if (version != versionWithLocalEditsAwaitingRollout()) {
+  void setUnconfirmedVersionWithLocalEdits(long version) throws IOException {
+    if (version != unconfirmedVersionWithLocalEdits()) {
       Properties next = copyProperties();
       next.setProperty(UNPROVEN, Long.toString(version));
       write(next);

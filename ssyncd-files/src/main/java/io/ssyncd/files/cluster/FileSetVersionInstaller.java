@@ -110,7 +110,7 @@ final class FileSetVersionInstaller {
    * retry delay has passed.
    */
   void advanceInstallOfTargetVersion() {
-    installer.repairBlobsIfInstalledManifestMissing();
+    installer.rebuildRollbackCopyIfManifestMissing();
     FileSetVersion wanted = targetVersion();
     long number = wanted == null ? 0 : wanted.number();
     if (number != 0 && failedVersion == number && System.nanoTime() - retryAtNanos < 0) {
@@ -122,20 +122,20 @@ final class FileSetVersionInstaller {
         if (!wanted.equals(targetVersion())) {
           return;
         }
-        prepareInstallAndReloadAsNeeded(wanted);
+        advanceTowardTargetVersion(wanted);
       }
       installer.discardStagedVersionsExcept(number);
-      ownVersions.backUpRolledBackEditsAndPruneProposals();
+      ownVersions.resolvePendingProposals();
       FileSetVersion own =
-          context.table().historyOf(name).find(stateFile.versionWithLocalEditsAwaitingRollout());
+          context.table().historyOf(name).find(stateFile.unconfirmedVersionWithLocalEdits());
       if (own != null && own.state() == State.PROVEN) {
-        stateFile.saveVersionWithLocalEditsAwaitingRollout(0);
+        stateFile.setUnconfirmedVersionWithLocalEdits(0);
       }
       FileSetRolloutStepProgress reloaded = reloadState.progress();
       if (reloaded.version() != number && reloaded.version() != tree.installedVersion()) {
         // Discard the result of the last service reload. It refers to a version that is neither
         // installed nor about to be installed, such as one that was rolled back.
-        reloadState.resetReloadProgressToLastSuccess();
+        reloadState.resetProgressToLastReloadedVersion();
       }
       failedVersion = 0;
       lagReason = wanted == null ? impossibleRollbackMessageOrEmpty() : "";
@@ -193,10 +193,10 @@ final class FileSetVersionInstaller {
             || reloadState.isReloadDue(targetVersion);
   }
 
-  private void prepareInstallAndReloadAsNeeded(FileSetVersion targetVersion)
+  private void advanceTowardTargetVersion(FileSetVersion targetVersion)
       throws IOException, FileSetRefusedException {
     if (targetVersion.number() != tree.installedVersion()) {
-      installer.fetchStageAndCheck(targetVersion);
+      installer.prepareVersionForInstall(targetVersion);
       if (targetVersion.state() == State.STAGED) {
         return;
       }
@@ -237,7 +237,7 @@ final class FileSetVersionInstaller {
     for (FileSetVersion each : all) {
       if (each.state() == State.PROVEN && contents.hasManifestAndAllItsBlobs(each.manifest())) {
         installer.discardStagedVersionsExcept(0);
-        installer.fetchStageAndCheck(each);
+        installer.prepareVersionForInstall(each);
         proposals.markLocalEditProposalsWithdrawn();
         installer.switchTo(each, Cause.LAST_KNOWN);
         reloader.reloadServiceAndRecordOutcome(each);

@@ -62,7 +62,7 @@ final class FileSetVersionStager {
   }
 
   /**
-   * Forgets the staged version, so that the next {@link #fetchStageAndCheck} stages its files
+   * Forgets the staged version, so that the next {@link #prepareVersionForInstall} stages its files
    * again. Call this after every installation attempt, because the attempt moves or may damage the
    * staged files.
    */
@@ -77,7 +77,7 @@ final class FileSetVersionStager {
    * @param saveRollbackContents receives the new version's manifest, and stores the installed files
    *     that the new version would replace, so that a rollback is possible
    */
-  void fetchStageAndCheck(
+  void prepareVersionForInstall(
       FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> saveRollbackContents)
       throws IOException, FileSetRefusedException {
     long number = version.number();

@@ -132,7 +132,7 @@ final class FileSetWorker implements AutoCloseable {
     scan(ScanDepth.CHANGED_FILES);
     compareDirectoryWithInstalledVersion();
     if (matchesLiveVersion && digest != null) {
-      edits.publishIfDueOrWarnOfUnpublishedEdits(matchesLiveVersion, digest);
+      edits.autoPublishOrWarnAboutLocalEdits(matchesLiveVersion, digest);
     }
     copies.deleteCopiesMatchingRolledOutVersions();
     updateStateReportedToPeers();
@@ -238,7 +238,7 @@ final class FileSetWorker implements AutoCloseable {
    * from garbage collection. Garbage collection would otherwise delete them if the cluster has
    * pruned that version from its history.
    */
-  private void pinInstalledVersionAndLoadConflictCopies() {
+  private void restoreStateAtStartup() {
     Hash installedManifestHash = stateFile.manifestHashOf(tree.installedVersion());
     if (installedManifestHash != null) {
       context.contents().pinManifest(name, "held", installedManifestHash);
@@ -260,20 +260,20 @@ final class FileSetWorker implements AutoCloseable {
     }
   }
 
-  private boolean isWorkerRestartPendingAndIdle() {
+  private boolean shouldRestartWorkerNow() {
     return replacement != null && publishing.isIdle() && tasks.isEmpty();
   }
 
   private void runLoop() {
     long pauseMs = 0;
-    execute(this::pinInstalledVersionAndLoadConflictCopies);
-    while (!stopRequested && !isWorkerRestartPendingAndIdle()) {
+    execute(this::restoreStateAtStartup);
+    while (!stopRequested && !shouldRestartWorkerNow()) {
       try {
         Runnable task = tasks.poll(pauseMs, TimeUnit.MILLISECONDS);
         if (task != null) {
           task.run();
         }
-        recordContentsOfFilesBeingEdited();
+        updateLocalEditHistoryIfDue();
         installer.advanceInstallOfTargetVersion();
         copies.deleteCopiesMatchingRolledOutVersions();
         conflictDirectories = tree.conflictDirectories();
@@ -287,7 +287,7 @@ final class FileSetWorker implements AutoCloseable {
             && compared
             && scannedVersion == tree.installedVersion()
             && tree.isUnchangedForSettleTime()) {
-          edits.publishIfDueOrWarnOfUnpublishedEdits(matchesLiveVersion, digest);
+          edits.autoPublishOrWarnAboutLocalEdits(matchesLiveVersion, digest);
         }
         publishing.advancePendingPublishRequests();
         updateStateReportedToPeers();
@@ -319,7 +319,7 @@ final class FileSetWorker implements AutoCloseable {
    * contain a file with one of the recorded contents. The local file is then known to be a newer
    * edit of the incoming file, so it is kept and no conflict is reported.
    */
-  private void recordContentsOfFilesBeingEdited() {
+  private void updateLocalEditHistoryIfDue() {
     long began = System.nanoTime();
     if (!changed || began - observeNanos < 0) {
       return;
@@ -350,7 +350,7 @@ final class FileSetWorker implements AutoCloseable {
     digest = null;
     matchesLiveVersion = false;
     compared = false;
-    settingsDigest = settingsDigest.withBootIdAndInodeOf(tree.fileSetConfig().path());
+    settingsDigest = settingsDigest.withPhysicalDirectoryIdOf(tree.fileSetConfig().path());
     try {
       Manifest seen = tree.scan(depth);
       context.counters().add("scans", 1);

@@ -96,14 +96,14 @@ final class LiveDirectorySwitcher {
     }
     long base = tree.resumeInstallAndGetLastCompleteVersion();
     FileSetVersionHistory versions = context.table().historyOf(name);
-    FileSetVersion own = ownVersions.findVersionPublishedLocallyOnTopOf(versions, base);
+    FileSetVersion own = ownVersions.findApprovedLocalVersionBasedOn(versions, base);
     // Normally, only edited files are saved as conflict copies. Edits are found by comparing the
     // directory with the version that this member last published. Save all existing files instead
     // if that comparison is unreliable. This is the case if the cluster may have pruned that
     // version from its history, or if the directory has no installed version (its disk may have
     // been replaced).
     boolean inDoubt =
-        base == 0 ? own != null : ownVersions.mayHistoryHavePrunedProposalBasedOn(versions, base);
+        base == 0 ? own != null : ownVersions.mayLocalProposalHaveBeenPruned(versions, base);
     if (base == 0) {
       own = null;
     }
@@ -117,23 +117,23 @@ final class LiveDirectorySwitcher {
       base = own.number();
     }
     boolean madeFromLiveDirectory =
-        proposals.wasProposedHereFromLiveDirectory(versions, next)
+        proposals.didThisMemberProposeFromLiveDirectory(versions, next)
             || (own != null && own.number() == next.number());
     Manifest manifest = contents.loadManifest(next.manifest()).manifest();
     boolean preserveBase =
-        hasLocalEditsPublishedButNotRolledOut(versions, base)
+        hasLocalEditsFromUnconfirmedVersion(versions, base)
             || wouldRollbackOverwriteResavedFile(versions.find(base), manifest);
     boolean duplicate =
         next.state() != State.PROVEN
             && !madeFromLiveDirectory
-            && doesLocalEditMatchChangeInNextVersion(
+            && mayNextVersionContainLocalEdit(
                 base, manifest, AlreadyPublishedLocalEdits::isIncomingChangeAlreadyMadeLocally);
     if (duplicate && !preserveBase) {
       // A user has made a local edit that equals one of the new version's changes. A rollback of
       // the version would undo that edit, so it must then be saved as a conflict copy. Record the
       // version's number for that purpose. Do so before changing any file, so that the record
       // survives a crash during the installation.
-      stateFile.saveVersionWithLocalEditsAwaitingRollout(next.number());
+      stateFile.setUnconfirmedVersionWithLocalEdits(next.number());
     }
     stateFile.saveManifestHashOfVersionToInstall(base, next.number(), next.manifest());
     boolean savedConflictCopies = false;
@@ -153,10 +153,10 @@ final class LiveDirectorySwitcher {
     }
     if (next.number() != base) {
       importedVersion =
-          proposals.wasProposedHereFromImportedFiles(versions, next) ? next.number() : 0;
+          proposals.didThisMemberProposeFromImportedFiles(versions, next) ? next.number() : 0;
     }
-    stateFile.saveVersionWithLocalEditsAwaitingRollout(
-        duplicate || containsLocalEditsNotRolledOut(next) ? next.number() : 0);
+    stateFile.setUnconfirmedVersionWithLocalEdits(
+        duplicate || isUnconfirmedVersionWithLocalEdits(next) ? next.number() : 0);
     proposals.clear();
     contents.pinManifest(name, "held", next.manifest());
     contents.unpinManifest(name, "read");
@@ -177,13 +177,12 @@ final class LiveDirectorySwitcher {
    * rollout has not succeeded. The edited files must then be saved as conflict copies before
    * another version is installed.
    */
-  private boolean hasLocalEditsPublishedButNotRolledOut(
+  private boolean hasLocalEditsFromUnconfirmedVersion(
       FileSetVersionHistory versions, long installedVersion) {
     FileSetVersion installed = versions.find(installedVersion);
     if (installed == null
-        ? installedVersion != 0
-            && stateFile.versionWithLocalEditsAwaitingRollout() == installedVersion
-        : containsLocalEditsNotRolledOut(installed)) {
+        ? installedVersion != 0 && stateFile.unconfirmedVersionWithLocalEdits() == installedVersion
+        : isUnconfirmedVersionWithLocalEdits(installed)) {
       return true;
     }
     // An interrupted installation may have left files of a version newer than installedVersion in
@@ -195,12 +194,12 @@ final class LiveDirectorySwitcher {
                 each ->
                     each.number() > installedVersion
                         && each.state() == State.BACK
-                        && containsLocalEditsNotRolledOut(each));
+                        && isUnconfirmedVersionWithLocalEdits(each));
   }
 
-  private boolean containsLocalEditsNotRolledOut(FileSetVersion version) {
+  private boolean isUnconfirmedVersionWithLocalEdits(FileSetVersion version) {
     return version.state() != State.PROVEN
-        && (stateFile.versionWithLocalEditsAwaitingRollout() == version.number()
+        && (stateFile.unconfirmedVersionWithLocalEdits() == version.number()
             || (version.author().equals(context.self()) && version.number() != importedVersion));
   }
 
@@ -208,7 +207,7 @@ final class LiveDirectorySwitcher {
       @Nullable FileSetVersion installed, Manifest incomingManifest) throws IOException {
     return installed != null
         && installed.state() == State.BACK
-        && doesLocalEditMatchChangeInNextVersion(
+        && mayNextVersionContainLocalEdit(
             installed.number(),
             incomingManifest,
             AlreadyPublishedLocalEdits::wouldReplaceLocallyTouchedFile);
@@ -221,7 +220,7 @@ final class LiveDirectorySwitcher {
    *
    * @param detector compares the live directory with the two versions
    */
-  private boolean doesLocalEditMatchChangeInNextVersion(
+  private boolean mayNextVersionContainLocalEdit(
       long baseVersion,
       Manifest next,
       AlreadyPublishedLocalEdits.AlreadyPublishedEditDetector detector)

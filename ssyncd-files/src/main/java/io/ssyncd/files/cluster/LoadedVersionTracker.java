@@ -43,7 +43,7 @@ final class LoadedVersionTracker {
    * Resets the reload progress that this member reports to the leader. The progress then names the
    * last version that the service reloaded successfully, as recorded on disk.
    */
-  void resetReloadProgressToLastSuccess() {
+  void resetProgressToLastReloadedVersion() {
     progress = FileSetRolloutStepProgress.ofCompletedStep(stateFile.versionLastReloadedByService());
   }
 

@@ -69,7 +69,8 @@ final class LocallyProposedVersions {
   }
 
   /** Returns whether this member proposed the version from its live directory. */
-  boolean wasProposedHereFromLiveDirectory(FileSetVersionHistory versions, FileSetVersion version) {
+  boolean didThisMemberProposeFromLiveDirectory(
+      FileSetVersionHistory versions, FileSetVersion version) {
     return wasProposedHereFrom(versions, version, ProposedVersionOrigin.LIVE_DIRECTORY);
   }
 
@@ -78,7 +79,8 @@ final class LocallyProposedVersions {
    * directory. Such files come from {@code ssyncdctl files write --from}, or from restoring an
    * older version.
    */
-  boolean wasProposedHereFromImportedFiles(FileSetVersionHistory versions, FileSetVersion version) {
+  boolean didThisMemberProposeFromImportedFiles(
+      FileSetVersionHistory versions, FileSetVersion version) {
     return wasProposedHereFrom(versions, version, ProposedVersionOrigin.IMPORTED);
   }
 

@@ -73,7 +73,7 @@ final class LocallyPublishedVersionTracker {
    * Returns the version that this member published on top of {@code installedVersion}. Returns null
    * if there is none, if it has not been approved for installation, or if it was rolled back.
    */
-  @Nullable FileSetVersion findVersionPublishedLocallyOnTopOf(
+  @Nullable FileSetVersion findApprovedLocalVersionBasedOn(
       FileSetVersionHistory versions, long installedVersion) {
     for (VersionProposal each : stateFile.pendingVersionProposals()) {
       FileSetVersion version = findVersionCreatedByProposal(versions, each);
@@ -90,7 +90,7 @@ final class LocallyPublishedVersionTracker {
    * Returns whether the cluster's history may have pruned a version that this member proposed while
    * {@code baseVersion} was installed.
    */
-  boolean mayHistoryHavePrunedProposalBasedOn(FileSetVersionHistory versions, long baseVersion) {
+  boolean mayLocalProposalHaveBeenPruned(FileSetVersionHistory versions, long baseVersion) {
     return baseVersion != 0
         && versions.find(baseVersion) == null
         && stateFile.pendingVersionProposals().stream()
@@ -105,19 +105,19 @@ final class LocallyPublishedVersionTracker {
    * back, its changed files are backed up as conflict copies. A proposal is no longer tracked once
    * its result is handled.
    */
-  void backUpRolledBackEditsAndPruneProposals() throws IOException {
+  void resolvePendingProposals() throws IOException {
     FileSetVersionHistory versions = context.table().historyOf(name);
     List<VersionProposal> pending = new ArrayList<>();
     for (VersionProposal each : stateFile.pendingVersionProposals()) {
-      if (!backUpIfRolledBackAndCheckFinished(versions, each)) {
+      if (!tryResolveProposal(versions, each)) {
         pending.add(each);
       }
     }
     stateFile.savePendingVersionProposals(pending);
   }
 
-  private boolean backUpIfRolledBackAndCheckFinished(
-      FileSetVersionHistory versions, VersionProposal proposal) throws IOException {
+  private boolean tryResolveProposal(FileSetVersionHistory versions, VersionProposal proposal)
+      throws IOException {
     long live = tree.installedVersion();
     if (live == 0 || versions.firstVersionAfter(proposal.precedingVersion()) == null) {
       return false;
@@ -127,7 +127,7 @@ final class LocallyPublishedVersionTracker {
       return live != proposal.installedVersion() || versions.find(live) != null;
     }
     if (version.state() == State.BACK && live != version.number()) {
-      FileSetVersion repair = findVersionPublishedLocallyOnTopOf(versions, version.number());
+      FileSetVersion repair = findApprovedLocalVersionBasedOn(versions, version.number());
       if (repair
           // The cluster rolled this version back, but this member could not do so and published a
           // corrected version instead. The member's local edits were therefore never undone and

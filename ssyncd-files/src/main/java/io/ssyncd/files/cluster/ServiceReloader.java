@@ -70,7 +70,7 @@ final class ServiceReloader {
     // interrupted, the state file then does not name a version that the service may no longer have.
     stateFile.saveVersionLastReloadedByService(0);
     try {
-      reloadServiceKeepingEditsIfPossible(current, retry);
+      reloadServiceWithLocalEditsIfPossible(current, retry);
     } catch (FileSetRefusedException e) {
       reloadState.setProgress(
           FileSetRolloutStepProgress.ofRefusedStep(
@@ -94,7 +94,7 @@ final class ServiceReloader {
    *     leaves the edits in place, because an operator may have made them to fix the earlier
    *     failure
    */
-  private void reloadServiceKeepingEditsIfPossible(
+  private void reloadServiceWithLocalEditsIfPossible(
       FileSetVersion current, boolean earlierAttemptFailed)
       throws IOException, FileSetRefusedException {
     try {
@@ -145,7 +145,7 @@ final class ServiceReloader {
         name,
         current.number(),
         SharedFileSetDependencies.errorMessage(failure));
-    installer.fetchStageAndCheck(current);
+    installer.prepareVersionForInstall(current);
     installer.switchTo(current, cause);
     tree.runReloadCommand();
   }

@@ -66,8 +66,9 @@ final class VersionInstaller {
   }
 
   /** Fetches, stages and checks a version without changing the live files. */
-  void fetchStageAndCheck(FileSetVersion version) throws IOException, FileSetRefusedException {
-    preparation.fetchStageAndCheck(
+  void prepareVersionForInstall(FileSetVersion version)
+      throws IOException, FileSetRefusedException {
+    preparation.prepareVersionForInstall(
         version,
         next ->
             rollbackCopy.verifyAndRepair(
@@ -86,7 +87,7 @@ final class VersionInstaller {
   void installOrReportFailure(FileSetVersion next) throws IOException {
     try {
       boolean replaces =
-          proposals.wasProposedHereFromImportedFiles(context.table().historyOf(name), next);
+          proposals.didThisMemberProposeFromImportedFiles(context.table().historyOf(name), next);
       switchTo(next, replaces ? Cause.REPLACED : Cause.CONFLICT);
       switchFailures = 0;
     } catch (InterruptedIOException e) {
@@ -115,15 +116,15 @@ final class VersionInstaller {
   void switchTo(FileSetVersion next, Cause cause) throws IOException {
     versionSwitch.switchTo(next, cause);
     preparation.invalidateStagedVersion();
-    reloadState.resetReloadProgressToLastSuccess();
+    reloadState.resetProgressToLastReloadedVersion();
   }
 
   /**
    * Rebuilds the stored copy of the installed version, which a rollback needs, if that version's
    * manifest is missing from the blob store. Testing for the manifest is cheap.
    */
-  void repairBlobsIfInstalledManifestMissing() {
-    rollbackCopy.rebuildBlobsIfManifestMissing(installedManifestHash());
+  void rebuildRollbackCopyIfManifestMissing() {
+    rollbackCopy.rebuildRollbackCopyIfManifestMissing(installedManifestHash());
   }
 
   /**

@@ -193,8 +193,7 @@ final class BlobFileIndex {
    * Their blobs may be in use although they are too new to appear in {@code referenced}, so
    * compacting them now would be unsafe.
    */
-  synchronized List<Path> pruneIndexAndListFilesToCompact(Collection<Hash> referenced)
-      throws IOException {
+  synchronized List<Path> beginGarbageCollection(Collection<Hash> referenced) throws IOException {
     deleteStaleTempFiles();
     loadIndexOnce();
     locations.keySet().retainAll(new HashSet<>(referenced));

@@ -50,7 +50,7 @@ final class ConcurrentWritePreserver {
 
   /**
    * Records the path that is about to be replaced or deleted, for crash recovery. The caller must
-   * call {@link #deleteReplacedFileOrSaveIfModified} afterwards.
+   * call {@link #deleteReplacedFilePreservingLateWrites} afterwards.
    */
   void recordPathAboutToBeReplaced(String path) throws IOException {
     Path unused = Files.createSymbolicLink(originalPathLink, Path.of(path));
@@ -65,7 +65,7 @@ final class ConcurrentWritePreserver {
    * @param statFromScan the file's attributes in the scan before the installation, used to detect a
    *     late change of owner or mode; null if the file did not exist
    */
-  void deleteReplacedFileOrSaveIfModified(
+  void deleteReplacedFilePreservingLateWrites(
       String path, @Nullable FileStat statJustBeforeReplacement, @Nullable FileStat statFromScan)
       throws IOException {
     writeObserver.beforeWrite("discard " + path);

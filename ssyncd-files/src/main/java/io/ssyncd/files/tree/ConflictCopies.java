@@ -97,7 +97,7 @@ final class ConflictCopies {
   /**
    * Records the edits that an installation undoes but that have no content to save, such as
    * deletions and mode changes (see {@link
-   * RevertedLocalChanges#findUndoneDeletionsAndPermissionChanges}). The caller must call {@link
+   * RevertedLocalChanges#findRevertedDeletionsAndMetadataEdits}). The caller must call {@link
    * #syncCopiesAndIndexToDisk} afterwards.
    */
   void recordRevertedDeletionsAndMetadataEdits(

@@ -231,7 +231,7 @@ public final class DiskBlobStore implements BlobStore {
   @Override
   public void retainOnly(Collection<Hash> referenced) throws IOException {
     IOException failure = null;
-    for (Path each : files.pruneIndexAndListFilesToCompact(referenced)) {
+    for (Path each : files.beginGarbageCollection(referenced)) {
       try {
         files.removeUnreferencedBlobsFrom(each);
       } catch (IOException e) {

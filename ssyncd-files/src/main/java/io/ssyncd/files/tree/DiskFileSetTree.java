@@ -111,7 +111,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
 
   @Override
   public boolean isUnchangedForSettleTime() {
-    return watch.haveEditsSettledOrMaxDelayExpired();
+    return watch.isPublishDelayOver();
   }
 
   @Override
@@ -196,7 +196,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   public Manifest storeAndCheckFilesToPublish(Manifest before, boolean force)
       throws IOException, FileSetRefusedException {
     PublishableTree collected =
-        storeFilesAndRunPrePublishChecks(scanAndBuildPublishableTree(), before, force);
+        prepareScannedTreeForPublishing(scanAndBuildPublishableTree(), before, force);
     omitted = collected.pathsLeftUnpublished();
     return collected.manifest();
   }
@@ -205,7 +205,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   public Manifest storeAndCheckFilesFromLastScan(Manifest before)
       throws IOException, FileSetRefusedException {
     PublishableTree last = treeBuilder.lastScannedTreeIfUpToDate(installedVersion());
-    return storeFilesAndRunPrePublishChecks(
+    return prepareScannedTreeForPublishing(
             last == null ? scanAndBuildPublishableTree() : last,
             before,
             /* allowMassDeletion= */ false)
@@ -220,7 +220,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     return watch.mayFilesHaveChangedSinceLastScan() ? null : lastScan;
   }
 
-  private PublishableTree storeFilesAndRunPrePublishChecks(
+  private PublishableTree prepareScannedTreeForPublishing(
       PublishableTree scannedTree, Manifest previousVersion, boolean allowMassDeletion)
       throws IOException, FileSetRefusedException {
     conflictCopies.throwIfConflictCopyLimitReached();
@@ -246,7 +246,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
           excludes.filterManifestByIncludePatterns(before), next);
     }
     List<String> changed =
-        new FileToBlobStoreCopier(blobs).storeBlobsAndListFilesChangedSinceScan(from, next);
+        new FileToBlobStoreCopier(blobs).storeBlobsAndReturnChangedPaths(from, next);
     if (!changed.isEmpty()) {
       throw FileToBlobStoreCopier.changedWhileReadingException(changed.get(0));
     }
@@ -407,7 +407,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
           return;
         }
         runCheckCommand(
-            treeBuilder.copyEvenUnpublishableFilesToBlobStore(
+            treeBuilder.copyAllScannedFilesToBlobStore(
                 snapshot, now, markers.installedVersionMarker()));
         passed = now;
       }

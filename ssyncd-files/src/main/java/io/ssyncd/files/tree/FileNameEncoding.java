@@ -46,7 +46,7 @@ final class FileNameEncoding {
    * JVM's locale is not UTF-8, the locale is blamed ({@link Cause#LOCALE}). Otherwise the result is
    * {@code causeInUtf8Locale}.
    */
-  static Cause causeToReportForUndecodableName(Cause causeInUtf8Locale) {
+  static Cause diagnoseUndecodableFileName(Cause causeInUtf8Locale) {
     return CHARSET.equals(StandardCharsets.UTF_8) ? causeInUtf8Locale : Cause.LOCALE;
   }
 

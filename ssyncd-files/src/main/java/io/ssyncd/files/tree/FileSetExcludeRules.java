@@ -86,7 +86,7 @@ final class FileSetExcludeRules {
   }
 
   /** Returns whether a path is ignored only because it has the name of vim's write-test file. */
-  boolean isExcludedOnlyBecauseOfVimTestFileName(String path) {
+  boolean isExcludedOnlyAsVimWriteTestFile(String path) {
     return (path.equals(VIM_PROBE_NAME) || path.endsWith("/" + VIM_PROBE_NAME))
         && !isExcludedByConfig(path, VIM_PROBE_NAME);
   }

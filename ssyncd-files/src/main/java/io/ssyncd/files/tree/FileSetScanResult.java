@@ -99,7 +99,7 @@ final class FileSetScanResult {
    * the scan started. A change time in the future is ignored, because it means that the clock was
    * set back.
    */
-  boolean hasChangedDuringOrShortlyBeforeScan(String path, Duration marginBeforeScan) {
+  boolean hasChangedRecently(String path, Duration marginBeforeScan) {
     FileStat stat = stats.get(path);
     long changedMs = stat == null ? 0 : stat.changedNanos() / FileStat.NANOS_PER_MS;
     return changedMs > startedMs - marginBeforeScan.toMillis()

@@ -129,7 +129,7 @@ final class FileSetScanner {
       }
       if (excludes.isExcluded(path)) {
         boolean unused = named && scanResult.ignored.add(path);
-        if (excludes.isExcludedOnlyBecauseOfVimTestFileName(path)
+        if (excludes.isExcludedOnlyAsVimWriteTestFile(path)
             && isNeitherMissingNorEmptyRegularFile(file)) {
           // The name 4913 is excluded, because vim creates an empty file with that name to test
           // write access. The file found here is not empty, so it belongs to a user. Report it as
@@ -140,7 +140,7 @@ final class FileSetScanner {
       } else if (!named) {
         scanResult.addPathWithUnsupportedName(
             parentPrefix + FileNameEncoding.escapedName(file),
-            FileNameEncoding.causeToReportForUndecodableName(Cause.NAME));
+            FileNameEncoding.diagnoseUndecodableFileName(Cause.NAME));
       } else if (FileNameEncoding.hasControlCharacter(path)) {
         scanResult.addPathWithUnsupportedName(
             parentPrefix + FileNameEncoding.escapedName(file), Cause.NAME);
@@ -233,8 +233,7 @@ final class FileSetScanner {
     if (!isText || FileNameEncoding.hasControlCharacter(target)) {
       found.unsupported.add(path);
       found.withheld.put(
-          path,
-          isText ? Cause.TARGET : FileNameEncoding.causeToReportForUndecodableName(Cause.TARGET));
+          path, isText ? Cause.TARGET : FileNameEncoding.diagnoseUndecodableFileName(Cause.TARGET));
     } else if (FileSetContentValidator.linkEscapesRoot(livePath, path, target)) {
       throw unsafePathError(
           path,

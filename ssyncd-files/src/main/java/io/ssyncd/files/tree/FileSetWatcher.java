@@ -131,7 +131,7 @@ final class FileSetWatcher implements Closeable {
    * changed within the {@code settle} time. These conditions no longer apply once the maximum
    * publishing delay has expired.
    */
-  boolean haveEditsSettledOrMaxDelayExpired() {
+  boolean isPublishDelayOver() {
     processEvents();
     return debouncer.wasLastScanForcedByMaxPublishDelay()
         || (!awaitsOpenFile && hasQuietPeriodElapsed());
@@ -271,7 +271,7 @@ final class FileSetWatcher implements Closeable {
     if (file.endsWith(FileSetContentValidator.METADATA_DIRECTORY) || excludes.isExcluded(path)) {
       return false;
     }
-    boolean delays = debouncer.recordChangeAndCheckIfItDelaysPublishing(path);
+    boolean delays = debouncer.recordChangeAndCheckIfQuietPeriodRestarts(path);
     unstablePathChanged |= !delays;
     return delays;
   }

@@ -57,7 +57,7 @@ final class FileToBlobStoreCopier {
    * Stores the contents of a manifest that was just scanned. Returns the paths of the files that
    * have changed since the scan.
    */
-  List<String> storeBlobsAndListFilesChangedSinceScan(Path root, Manifest scannedManifest)
+  List<String> storeBlobsAndReturnChangedPaths(Path root, Manifest scannedManifest)
       throws IOException {
     Set<Hash> missing = new HashSet<>(blobs.findMissing(scannedManifest.contentHashes()));
     List<String> changed = new ArrayList<>();

@@ -197,15 +197,15 @@ final class JournaledVersionInstaller {
             ? ThreeWayMerge.mergeTrees(
                 installed.manifest().byPath(), liveDirectoryScan.entries, incoming, history)
             : selected;
-    LiveDirectoryUpdate.UpdateInputManifests trees =
-        new LiveDirectoryUpdate.UpdateInputManifests(
+    LiveDirectoryUpdate.InstallationManifests trees =
+        new LiveDirectoryUpdate.InstallationManifests(
             installed, interruptedInstallTarget, selected, merged);
     VersionStagingDirectory staged =
         new VersionStagingDirectory(metadataDirectory, next.version(), blobs, writeObserver);
     ConcurrentWritePreserver outgoing =
         new ConcurrentWritePreserver(
             set.path(), conflictCopies, writeObserver, installed.version(), next.version());
-    recordDeletionsAndMetadataEditsBeforeUndo(plan, trees, liveDirectoryScan);
+    recordLocalChangesThatInstallWillRevert(plan, trees, liveDirectoryScan);
     LiveDirectoryUpdate update;
     try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), writeObserver);
         SecureDirectoryTree metadataTree =
@@ -238,9 +238,9 @@ final class JournaledVersionInstaller {
    * Records the local deletions, owner changes and mode changes that a switch will undo, before the
    * switch changes any file.
    */
-  private void recordDeletionsAndMetadataEditsBeforeUndo(
+  private void recordLocalChangesThatInstallWillRevert(
       LocalEditBackupPlan plan,
-      LiveDirectoryUpdate.UpdateInputManifests trees,
+      LiveDirectoryUpdate.InstallationManifests trees,
       FileSetScanResult live)
       throws IOException {
     long installedVersion = trees.base().version();
@@ -252,7 +252,7 @@ final class JournaledVersionInstaller {
     Map<String, TreeEntry> merged = trees.merged().byPath();
     Map<String, TreeEntry> unfinished = trees.interruptedInstallTarget().byPath();
     Map<String, String> local =
-        RevertedLocalChanges.findUndoneDeletionsAndPermissionChanges(base, live.entries, merged);
+        RevertedLocalChanges.findRevertedDeletionsAndMetadataEdits(base, live.entries, merged);
     local.keySet().removeIf(path -> PublishableTree.isAtOrBelow(live.unsupported, path));
     if (!unfinished.isEmpty()) {
       local
@@ -274,7 +274,7 @@ final class JournaledVersionInstaller {
         local, cause, installedVersion, plan.version());
     if (plan.version() > installedVersion) {
       Map<String, String> remote =
-          RevertedLocalChanges.findUndoneDeletionsAndPermissionChanges(
+          RevertedLocalChanges.findRevertedDeletionsAndMetadataEdits(
               base, trees.incoming().byPath(), merged);
       // "remote" holds the incoming deletions, owner changes and mode changes that the merge
       // dropped in favour of local edits. Report them as conflicts. Skip files that a user deleted
@@ -303,7 +303,7 @@ final class JournaledVersionInstaller {
         scanner.filterManifestByIncludePatterns(rolledBackManifest).byPath();
     ensureMetadataDirectory();
     conflictCopies.recordRevertedDeletionsAndMetadataEdits(
-        RevertedLocalChanges.findUndoneDeletionsAndPermissionChanges(base, edited, live),
+        RevertedLocalChanges.findRevertedDeletionsAndMetadataEdits(base, edited, live),
         Cause.ROLLED_BACK,
         version,
         installed.version());

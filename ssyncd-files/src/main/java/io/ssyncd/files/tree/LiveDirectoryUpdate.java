@@ -61,7 +61,7 @@ final class LiveDirectoryUpdate {
    * @param incoming the version to install
    * @param merged the incoming version plus the local edits that are kept
    */
-  record UpdateInputManifests(
+  record InstallationManifests(
       InstalledVersionMarker base,
       Manifest interruptedInstallTarget,
       Manifest incoming,
@@ -80,7 +80,7 @@ final class LiveDirectoryUpdate {
       Path root,
       FileSetScanResult live,
       LocalEditBackupPlan plan,
-      UpdateInputManifests trees,
+      InstallationManifests trees,
       VersionStagingDirectory staged,
       ConflictCopies conflictCopies,
       ConcurrentWritePreserver replacedFileGuard,
@@ -159,7 +159,7 @@ final class LiveDirectoryUpdate {
               ? live.unsupported.contains(path)
                   && (wanted.containsKey(path) || mustBeRemovedFromLiveDirectory(path))
               : !ThreeWayMerge.hasSameContent(found, wanted.get(path))
-                  && !isScannedContentSafeToOverwrite(found);
+                  && !needsNoConflictCopyForScannedContent(found);
       FileStat current = displaced ? statOrNull(path) : null;
       if (current != null && current.fileType() != FileStat.DIRECTORY) {
         conflictCopies.hardLinkAsConflictCopy(
@@ -218,7 +218,7 @@ final class LiveDirectoryUpdate {
       saveConflictCopyIfEdited(path, current);
       replacedFileGuard.recordPathAboutToBeReplaced(path);
       tree.moveFileToMetadataDirectory(path, metadataTree);
-      replacedFileGuard.deleteReplacedFileOrSaveIfModified(path, current, live.stats.get(path));
+      replacedFileGuard.deleteReplacedFilePreservingLateWrites(path, current, live.stats.get(path));
     } else if (live.unsupported.contains(path)) {
       moveToConflictCopy(path);
     } else {
@@ -254,7 +254,7 @@ final class LiveDirectoryUpdate {
       if ((entry.mode() & ~FileStat.of(root.resolve(entry.path())).permissions()) == 0) {
         tree.setOwnerAndMode(entry.path(), entry);
       } else {
-        boolean unused = tree.restrictToManifestModeAndCheckForAcl(entry.path(), entry);
+        boolean unused = tree.tightenDirectoryModeAndCheckIfItHasAcl(entry.path(), entry);
         directoriesGainingPermissions.add(entry);
       }
     }
@@ -338,7 +338,7 @@ final class LiveDirectoryUpdate {
     }
     replacedFileGuard.recordPathAboutToBeReplaced(path);
     tree.replaceWithStagedFile(metadataTree, source, path);
-    replacedFileGuard.deleteReplacedFileOrSaveIfModified(path, current, seen);
+    replacedFileGuard.deleteReplacedFilePreservingLateWrites(path, current, seen);
   }
 
   /**
@@ -348,7 +348,7 @@ final class LiveDirectoryUpdate {
    */
   private void saveConflictCopyIfEdited(String path, FileStat current) throws IOException {
     TreeEntry found = live.entries.get(path);
-    boolean edited = found == null || !isScannedContentSafeToOverwrite(found);
+    boolean edited = found == null || !needsNoConflictCopyForScannedContent(found);
     if (edited
         || !current.equals(live.stats.get(path))
         || (current.fileType() == FileStat.FILE
@@ -364,7 +364,7 @@ final class LiveDirectoryUpdate {
     }
   }
 
-  private boolean isScannedContentSafeToOverwrite(TreeEntry found) {
+  private boolean needsNoConflictCopyForScannedContent(TreeEntry found) {
     String path = found.path();
     return ThreeWayMerge.hasSameContent(found, incoming.get(path))
         || (!plan.backUpUneditedFiles()

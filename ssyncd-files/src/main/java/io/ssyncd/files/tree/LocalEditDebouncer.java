@@ -71,7 +71,7 @@ final class LocalEditDebouncer {
    * Records that a path has changed. Returns whether the change restarts the quiet period, which is
    * the time without changes that must pass before edits are published.
    */
-  boolean recordChangeAndCheckIfItDelaysPublishing(String path) {
+  boolean recordChangeAndCheckIfQuietPeriodRestarts(String path) {
     if (lastChangeNanos.size() >= MAX_RECENT_PATHS) {
       lastChangeNanos.clear();
       recordLostInotifyEvents();
@@ -155,7 +155,7 @@ final class LocalEditDebouncer {
    * setting. A long {@code settle} time could otherwise delay a reload beyond the leader's timeout,
    * and the leader would roll the version back.
    */
-  boolean canReloadOrManualPublishIgnoreChangesTo(String path) {
+  boolean mayStopWaitingForPathToSettle(String path) {
     return canPublishWithoutChangingPath(path)
         || (holding && nanoClock.getAsLong() - holdStartNanos >= MIN_HOLD_LIMIT.toNanos());
   }
@@ -172,8 +172,7 @@ final class LocalEditDebouncer {
         boolean changed =
             entry.type() == Type.DIRECTORY
                 ? lastChangeNanos.containsKey(path) && !published.contains(path)
-                : lastChangeNanos.containsKey(path)
-                    || scanResult.hasChangedDuringOrShortlyBeforeScan(path, settle);
+                : lastChangeNanos.containsKey(path) || scanResult.hasChangedRecently(path, settle);
         if (changed && canPublishWithoutChangingPath(path)) {
           changing.add(path);
         }

@@ -54,10 +54,12 @@ final class PublishableTree {
     changing.forEach(path -> causes.putIfAbsent(path, Cause.CHANGING));
     boolean complete = causes.isEmpty() && scan.misnamed.isEmpty();
     this.manifest =
-        complete ? scan.manifest() : useInstalledEntriesForWithheldPaths(base.manifest().byPath());
+        complete
+            ? scan.manifest()
+            : buildManifestWithoutUnpublishableChanges(base.manifest().byPath());
   }
 
-  private Manifest useInstalledEntriesForWithheldPaths(Map<String, TreeEntry> installedEntries)
+  private Manifest buildManifestWithoutUnpublishableChanges(Map<String, TreeEntry> installedEntries)
       throws FileSetRefusedException {
     Map<String, TreeEntry> all = new HashMap<>(scan.entries);
     all.keySet().removeIf(this::isWithheldFromPublishing);

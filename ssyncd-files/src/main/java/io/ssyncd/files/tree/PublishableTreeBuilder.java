@@ -139,8 +139,7 @@ final class PublishableTreeBuilder {
         new PublishableTree(
             found, base, debouncer.findDeletionsTooRecentToPublish(found, base.manifest()));
     List<UnpublishablePath> awaited =
-        findFilesWhoseWritersDelayPublishing(
-            found, debouncer::canReloadOrManualPublishIgnoreChangesTo);
+        findFilesWhoseWritersDelayPublishing(found, debouncer::mayStopWaitingForPathToSettle);
     if (!awaited.isEmpty()) {
       throw UnpublishablePath.toException("", awaited);
     }
@@ -155,10 +154,9 @@ final class PublishableTreeBuilder {
    */
   PublishableTree copyFilesToBlobStore(PublishableTree scannedTree)
       throws IOException, FileSetRefusedException {
-    List<String> changed =
-        collector.storeBlobsAndListFilesChangedSinceScan(root, scannedTree.manifest());
+    List<String> changed = collector.storeBlobsAndReturnChangedPaths(root, scannedTree.manifest());
     for (String path : changed) {
-      if (!debouncer.canReloadOrManualPublishIgnoreChangesTo(path)
+      if (!debouncer.mayStopWaitingForPathToSettle(path)
           && !scannedTree.isWithheldFromPublishing(path)) {
         throw FileToBlobStoreCopier.changedWhileReadingException(path);
       }
@@ -173,7 +171,7 @@ final class PublishableTreeBuilder {
    *     file has changed since the scan, the manifest contains the installed version's file
    *     instead, or omits the path if that version has no such file
    */
-  Manifest copyEvenUnpublishableFilesToBlobStore(
+  Manifest copyAllScannedFilesToBlobStore(
       PublishableTree scannedTree,
       FileSetScanResult scanResult,
       InstalledVersionMarker installedVersion)
@@ -182,7 +180,7 @@ final class PublishableTreeBuilder {
     Map<String, TreeEntry> entries = new HashMap<>(scanResult.entries);
     Map<String, TreeEntry> before = installedVersion.manifest().byPath();
     for (String path :
-        collector.storeBlobsAndListFilesChangedSinceScan(root, Manifest.of(entries.values()))) {
+        collector.storeBlobsAndReturnChangedPaths(root, Manifest.of(entries.values()))) {
       TreeEntry published = before.get(path);
       if (published != null && published.type() == Type.FILE) {
         entries.put(path, published);
@@ -207,7 +205,7 @@ final class PublishableTreeBuilder {
             edited.add(path);
           }
         });
-    return !edited.stream().allMatch(debouncer::canReloadOrManualPublishIgnoreChangesTo);
+    return !edited.stream().allMatch(debouncer::mayStopWaitingForPathToSettle);
   }
 
   /**

@@ -168,7 +168,7 @@ final class SecureDirectoryTree implements Closeable {
    * existing ACL is kept.
    */
   void setOwnerAndMode(String path, TreeEntry directory) throws IOException {
-    boolean hasAcl = restrictToManifestModeAndCheckForAcl(path, directory);
+    boolean hasAcl = tightenDirectoryModeAndCheckIfItHasAcl(path, directory);
     if (hasAcl) {
       owners.setOwner(attributeView(path), directory);
     } else {
@@ -182,7 +182,7 @@ final class SecureDirectoryTree implements Closeable {
    *
    * @return whether the directory has an ACL
    */
-  boolean restrictToManifestModeAndCheckForAcl(String path, TreeEntry manifestEntry)
+  boolean tightenDirectoryModeAndCheckIfItHasAcl(String path, TreeEntry manifestEntry)
       throws IOException {
     writeObserver.beforeWrite("chmod " + path);
     try (NativeFiles.Directory open = NativeFiles.openDirectory(root, path)) {

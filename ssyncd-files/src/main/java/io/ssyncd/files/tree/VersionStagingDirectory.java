@@ -99,7 +99,7 @@ final class VersionStagingDirectory {
     }
     Files.move(tempRoot, root, StandardCopyOption.ATOMIC_MOVE);
     if (stageAllFiles) {
-      symlinkExcludedFilesForCheckCommand(liveDirectoryScan.ignored);
+      exposeUnreplicatedFilesToCheckCommand(liveDirectoryScan.ignored);
       commandRunner.runCheckCommand(root);
       for (TreeEntry entry : newVersion.entries()) {
         if (entry.type() != Type.DIRECTORY
@@ -159,14 +159,14 @@ final class VersionStagingDirectory {
     List<TreeEntry> all = new ArrayList<>(List.of(directory));
     for (int at = 0; at < all.size(); at++) {
       if (all.get(at).type() == Type.DIRECTORY
-          && !tryCollectStagedChildEntries(all.get(at).path(), versionEntriesByPath, all)) {
+          && !collectChildrenIfAllAreInManifest(all.get(at).path(), versionEntriesByPath, all)) {
         return List.of();
       }
     }
     return all;
   }
 
-  private boolean tryCollectStagedChildEntries(
+  private boolean collectChildrenIfAllAreInManifest(
       String path, Map<String, TreeEntry> versionEntriesByPath, List<TreeEntry> collectedEntries) {
     Path directory = root.resolve(path);
     String[] names =
@@ -252,7 +252,7 @@ final class VersionStagingDirectory {
    * bind-mounted on the staging directory's {@code .ssyncd} subdirectory. This method creates a
    * symbolic link into that subdirectory for each excluded file.
    */
-  private void symlinkExcludedFilesForCheckCommand(Set<String> excludedPaths) throws IOException {
+  private void exposeUnreplicatedFilesToCheckCommand(Set<String> excludedPaths) throws IOException {
     if (excludedPaths.isEmpty()) {
       return;
     }

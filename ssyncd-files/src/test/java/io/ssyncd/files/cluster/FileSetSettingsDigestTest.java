@@ -73,16 +73,16 @@ class FileSetSettingsDigestTest {
     FileSetSettingsDigest setup = digestOf("/srv/web", List.of(), 10);
     Path one = Files.createDirectory(dir.resolve("one"));
     Path link = Files.createSymbolicLink(dir.resolve("link"), one);
-    FileSetSettingsDigest missing = setup.withBootIdAndInodeOf(dir.resolve("missing"));
+    FileSetSettingsDigest missing = setup.withPhysicalDirectoryIdOf(dir.resolve("missing"));
     assertThat(
             setup
-                .withBootIdAndInodeOf(one)
-                .usesSamePhysicalDirectoryAs(setup.withBootIdAndInodeOf(link)))
+                .withPhysicalDirectoryIdOf(one)
+                .usesSamePhysicalDirectoryAs(setup.withPhysicalDirectoryIdOf(link)))
         .isTrue();
     assertThat(
             setup
-                .withBootIdAndInodeOf(one)
-                .usesSamePhysicalDirectoryAs(setup.withBootIdAndInodeOf(dir)))
+                .withPhysicalDirectoryIdOf(one)
+                .usesSamePhysicalDirectoryAs(setup.withPhysicalDirectoryIdOf(dir)))
         .isFalse();
     assertThat(missing.usesSamePhysicalDirectoryAs(missing)).isFalse();
   }

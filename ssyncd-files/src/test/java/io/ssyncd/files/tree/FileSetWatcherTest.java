@@ -116,16 +116,16 @@ class FileSetWatcherTest {
   @Test
   void publishingWaitsForChangesToSettleEvenAfterPeriodicScan() throws Exception {
     advanceClock(Duration.ofSeconds(60).minus(SETTLE.dividedBy(2)));
-    assertThat(watch.haveEditsSettledOrMaxDelayExpired()).isTrue();
+    assertThat(watch.isPublishDelayOver()).isTrue();
     Files.createFile(dir.resolve("a"));
     awaitChange();
     advanceClock(SETTLE.dividedBy(2));
     assertThat(watch.isScanDue()).isTrue();
     watch.onScanStart();
     watch.onScanEnd(true);
-    assertThat(watch.haveEditsSettledOrMaxDelayExpired()).isFalse();
+    assertThat(watch.isPublishDelayOver()).isFalse();
     advanceClock(SETTLE.dividedBy(2));
-    assertThat(watch.haveEditsSettledOrMaxDelayExpired()).isTrue();
+    assertThat(watch.isPublishDelayOver()).isTrue();
   }
 
   /**

@@ -280,9 +280,9 @@ class WithholdingTest {
         .containsExactlyInAnyOrder(
             new UnpublishablePath("a\\x1Bb", Cause.NAME),
             new UnpublishablePath(
-                "caf\\xE9.html", FileNameEncoding.causeToReportForUndecodableName(Cause.NAME)),
+                "caf\\xE9.html", FileNameEncoding.diagnoseUndecodableFileName(Cause.NAME)),
             new UnpublishablePath(
-                "link", FileNameEncoding.causeToReportForUndecodableName(Cause.TARGET)));
+                "link", FileNameEncoding.diagnoseUndecodableFileName(Cause.TARGET)));
     assertThatThrownBy(() -> other.tree().storeAndCheckFilesToPublish(host.etc, base, false))
         .as("--from takes all or nothing")
         .hasMessageContaining("caf\\xE9.html");
@@ -300,8 +300,7 @@ class WithholdingTest {
             new UnpublishablePath("4913", Cause.RESERVED),
             new UnpublishablePath("ids/4913", Cause.RESERVED));
     assertThat(
-            new FileSetExcludeRules(List.of("4913"))
-                .isExcludedOnlyBecauseOfVimTestFileName("ids/4913"))
+            new FileSetExcludeRules(List.of("4913")).isExcludedOnlyAsVimWriteTestFile("ids/4913"))
         .isFalse();
   }
 

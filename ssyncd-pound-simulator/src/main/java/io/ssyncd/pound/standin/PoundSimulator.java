@@ -163,8 +163,8 @@ public final class PoundSimulator implements Closeable {
   }
 
   /** Simulates a response from the service's Emergency backend that carries a session key. */
-  public void simulateEmergencyBackendResponseWithKey(int listener, int service, byte[] key) {
-    requireService(listener, service).simulateEmergencyBackendResponseWithKey(key);
+  public void createOrRefreshSessionViaEmergencyBackend(int listener, int service, byte[] key) {
+    requireService(listener, service).createOrRefreshSessionViaEmergencyBackend(key);
   }
 
   /** Adds or replaces a session, like {@code poundctl -N}. The key is truncated to 127 bytes. */

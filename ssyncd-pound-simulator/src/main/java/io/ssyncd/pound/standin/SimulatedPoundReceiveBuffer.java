@@ -158,7 +158,7 @@ final class SimulatedPoundReceiveBuffer {
       byte[] text =
           key.length == 0
               ? null
-              : readAsCStringWithPoundOverread(key, content == null ? 0 : content.length);
+              : readKeySimulatingPoundBufferOverread(key, content == null ? 0 : content.length);
       return new PoundRequestFrame(
           action,
           listener,
@@ -186,10 +186,11 @@ final class SimulatedPoundReceiveBuffer {
     }
   }
 
-  private static byte[] readAsCStringWithPoundOverread(byte[] field, int backendAddressLength) {
+  private static byte[] readKeySimulatingPoundBufferOverread(
+      byte[] field, int backendAddressLength) {
     byte[] text = SimulatedServiceSessionTable.truncateAtFirstNul(field);
     boolean ended = text.length < field.length;
-    return ended || !leavesNoRoomForNulInMallocBlock(field.length)
+    return ended || !wouldFillMallocBlockExactly(field.length)
         ? text
         : simulateReadPastUnterminatedKey(text, backendAddressLength);
   }
@@ -198,7 +199,7 @@ final class SimulatedPoundReceiveBuffer {
    * Returns whether a string of this size fills its heap block exactly, leaving no zero byte after
    * it. glibc's malloc allocates blocks of 24 + 16n usable bytes.
    */
-  private static boolean leavesNoRoomForNulInMallocBlock(int stringLength) {
+  private static boolean wouldFillMallocBlockExactly(int stringLength) {
     return stringLength >= 24 && stringLength % 16 == 8;
   }
 

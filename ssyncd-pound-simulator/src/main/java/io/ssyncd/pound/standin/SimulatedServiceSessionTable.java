@@ -109,7 +109,7 @@ final class SimulatedServiceSessionTable {
    * down. In a COOKIE or HEADER service, a response can carry a session key. This method refreshes
    * that key's session, or creates it on the Emergency backend.
    */
-  synchronized void simulateEmergencyBackendResponseWithKey(byte[] responseKey) {
+  synchronized void createOrRefreshSessionViaEmergencyBackend(byte[] responseKey) {
     if (config.emergency() == null) {
       throw new IllegalArgumentException("the service has no Emergency");
     }

@@ -118,7 +118,7 @@ public final class SimulatorCommandInterpreter {
       }
       case "request" -> "ok " + pound.routeClientRequestToBackend(at[0], at[1], key);
       case "emergency" -> {
-        pound.simulateEmergencyBackendResponseWithKey(at[0], at[1], key);
+        pound.createOrRefreshSessionViaEmergencyBackend(at[0], at[1], key);
         yield "ok";
       }
       case "touch" -> pound.refreshSession(at[0], at[1], key) ? "ok" : "err no such session";

@@ -243,7 +243,7 @@ class PoundSimulatorTest {
             Farm.Backend.of("10.0.0.7", 80));
     try (PoundSimulator pound = start(farm("f1", service))) {
       clock.set(9);
-      pound.simulateEmergencyBackendResponseWithKey(0, 0, key("a"));
+      pound.createOrRefreshSessionViaEmergencyBackend(0, 0, key("a"));
 
       assertThat(pound.sessions()).containsExactly(new Session(0, 0, 0, key("a"), "10.0.0.7", 9));
       assertThat(pound.deleteSessionsOfBackend(0, 0, 0)).isZero();

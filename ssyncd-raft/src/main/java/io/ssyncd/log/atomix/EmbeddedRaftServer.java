@@ -234,9 +234,9 @@ final class EmbeddedRaftServer {
             .add(
                 "advance the leader's log reader",
                 () -> IdleLogReaderAdvancer.advanceLeaderReaderTowardsLogEnd(context))
-            .add("take snapshots", snapshots::finalizeWrittenSnapshotOrStartNewIfDue)
+            .add("take snapshots", snapshots::finalizeOrStartSnapshotIfDue)
             .add("apply membership changes", reconfiguration::advanceReconfigurationIfLeader)
-            .add("record acknowledged entries", this::storeLastIndexAsAckedIfFsyncDisabled);
+            .add("record acknowledged entries", this::storeAcknowledgedIndexIfFsyncIsDisabled);
   }
 
   /**
@@ -304,9 +304,9 @@ final class EmbeddedRaftServer {
     return eligibility.callOnRaftThread(() -> Optional.ofNullable(task.get()));
   }
 
-  private void storeLastIndexAsAckedIfFsyncDisabled() {
+  private void storeAcknowledgedIndexIfFsyncIsDisabled() {
     try {
-      guards.ackRecorder().storeLastIndexAsAckedIfFsyncDisabled();
+      guards.ackRecorder().storeAcknowledgedIndexIfFsyncIsDisabled();
     } catch (IOException e) {
       throw guards
           .fatalErrorHandler()

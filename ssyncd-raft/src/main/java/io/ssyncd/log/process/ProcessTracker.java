@@ -62,7 +62,7 @@ public final class ProcessTracker {
    */
   public boolean tryKillAllOrphans() {
     long startNanos = System.nanoTime();
-    while (killTrackedAndCheckIfRescanNeeded()) {
+    while (killProcessesAndCheckIfMoreMayRemain()) {
       if (System.nanoTime() - startNanos > SCAN_TIMEOUT_NANOS) {
         return false;
       }
@@ -77,7 +77,7 @@ public final class ProcessTracker {
    * @return true if another scan is needed, because a process was killed or its environment is not
    *     readable yet
    */
-  private boolean killTrackedAndCheckIfRescanNeeded() {
+  private boolean killProcessesAndCheckIfMoreMayRemain() {
     boolean found = false;
     for (ProcessHandle each : (Iterable<ProcessHandle>) ProcessHandle.allProcesses()::iterator) {
       Path process = Path.of("/proc", Long.toString(each.pid()));

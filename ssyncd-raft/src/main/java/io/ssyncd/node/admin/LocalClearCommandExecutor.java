@@ -98,12 +98,12 @@ public final class LocalClearCommandExecutor implements TableListener {
    * log. It can once the first read barrier after startup has succeeded. Until then, no command
    * deletes records from the local kernel.
    */
-  public boolean canDistinguishNewFromReplayedClears() {
+  public boolean canDetectReplayedClearCommands() {
     return startupBarrierIndex != Long.MAX_VALUE;
   }
 
   /** Returns the number of records that the latest clear command removed from each local table. */
-  public CompletableFuture<SortedMap<Scope, Integer>> removedRecordCountsOfLatestClear() {
+  public CompletableFuture<SortedMap<Scope, Integer>> recordCountsRemovedByLastClearCommand() {
     return latestResult.copy();
   }
 
@@ -143,7 +143,7 @@ public final class LocalClearCommandExecutor implements TableListener {
           local
               .writer()
               .submit(endpoint -> endpoint.forget(its))
-              .whenComplete((gone, error) -> updateClearFailureWarning(local, error));
+              .whenComplete((gone, error) -> setOrRemoveWarningAboutFailedDeletion(local, error));
     }
   }
 
@@ -158,7 +158,8 @@ public final class LocalClearCommandExecutor implements TableListener {
             local
                 .writer()
                 .submit(endpoint -> endpoint.clear(scopes))
-                .whenComplete((lost, error) -> updateClearFailureWarning(local, error)));
+                .whenComplete(
+                    (lost, error) -> setOrRemoveWarningAboutFailedDeletion(local, error)));
       }
     }
     return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
@@ -170,7 +171,8 @@ public final class LocalClearCommandExecutor implements TableListener {
             });
   }
 
-  private void updateClearFailureWarning(LocalFeed localFeed, @Nullable Throwable error) {
+  private void setOrRemoveWarningAboutFailedDeletion(
+      LocalFeed localFeed, @Nullable Throwable error) {
     if (error == null) {
       failures.remove(localFeed.feed());
       return;

@@ -44,7 +44,7 @@ public final class OperatorCommandExecutor {
   public CompletableFuture<Void> execute(Entry.Operation operation) {
     byte[] entry;
     try {
-      checkLimitsOnStartedAndStoppedReplication(operation);
+      enforceLimitsOnStartAndStopCommands(operation);
       entry = EntryCodec.encode(new Entry.Command(requestId(operation), operation));
     } catch (IllegalArgumentException e) {
       return CompletableFuture.failedFuture(e);
@@ -77,7 +77,7 @@ public final class OperatorCommandExecutor {
     }
   }
 
-  private void checkLimitsOnStartedAndStoppedReplication(Entry.Operation operation) {
+  private void enforceLimitsOnStartAndStopCommands(Entry.Operation operation) {
     if (operation instanceof Entry.Operation.StartFeed start
         && !table.startedFeeds().contains(start.feed())
         && table.startedFeeds().size() >= LocalFeedRegistry.MAX_FEEDS) {

@@ -46,12 +46,12 @@ public final class OperatorCommands {
    * kernel table; see {@link SyncNode#clear}.
    */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
-    if (!config.witness() && !clears.canDistinguishNewFromReplayedClears()) {
+    if (!config.witness() && !clears.canDetectReplayedClearCommands()) {
       return CompletableFuture.failedFuture(
           new LogUnavailableException(
               "This member has not caught up with the cluster since it started. Retry shortly."));
     }
     return execute(new Entry.Operation.Clear(kind, scope))
-        .thenCompose(applied -> clears.removedRecordCountsOfLatestClear());
+        .thenCompose(applied -> clears.recordCountsRemovedByLastClearCommand());
   }
 }

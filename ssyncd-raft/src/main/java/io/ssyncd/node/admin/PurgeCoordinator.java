@@ -104,7 +104,7 @@ public final class PurgeCoordinator {
       // Commit the time of the purge first. That time stops leftover local copies of the records
       // from being replicated again. If the deletions came first and the purge then failed, a retry
       // would find no matching records and would never store the time.
-      commitPurgeWatermarkForEachFarmOrTable(found);
+      commitPurgeTimestamps(found);
       long end = commitDeletionsAndForceNewLogSegment(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
       return awaitLogCompactionOnReachableMembers(counts, end);
@@ -137,8 +137,7 @@ public final class PurgeCoordinator {
    * the purged records that remain in Pound or the kernel are older than this time, and so are not
    * replicated again, even after a restart.
    */
-  private void commitPurgeWatermarkForEachFarmOrTable(
-      SortedMap<Scope, List<Mutation>> deletionsByScope)
+  private void commitPurgeTimestamps(SortedMap<Scope, List<Mutation>> deletionsByScope)
       throws LogUnavailableException, InterruptedException {
     for (Scope scope : deletionsByScope.keySet()) {
       ClearOrPurgeWatermark.ClearOrPurgeTarget target =
@@ -183,21 +182,21 @@ public final class PurgeCoordinator {
 
   private void commitDeletes(BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
-    commitPurgeEntryAndClearBatch(batch, batch.encodePurge(0, /* last= */ false));
+    commitPurgeEntry(batch, batch.encodePurge(0, /* last= */ false));
   }
 
   private void commitPaddingToFillLogSegment(BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
-    commitPurgeEntryAndClearBatch(batch, batch.encodePurge(PADDING_BYTES, /* last= */ false));
+    commitPurgeEntry(batch, batch.encodePurge(PADDING_BYTES, /* last= */ false));
   }
 
   /** Commits the entry that ends the purge, and returns its index. */
   private long commitEndOfPurgeEntry(BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
-    return commitPurgeEntryAndClearBatch(batch, batch.encodePurge(PADDING_BYTES, /* last= */ true));
+    return commitPurgeEntry(batch, batch.encodePurge(PADDING_BYTES, /* last= */ true));
   }
 
-  private long commitPurgeEntryAndClearBatch(BatchBuilder batch, byte[] entry)
+  private long commitPurgeEntry(BatchBuilder batch, byte[] entry)
       throws LogUnavailableException, InterruptedException {
     batch.clear();
     return proposer.commit(entry, COMMIT_TIMEOUT).index();

@@ -113,7 +113,7 @@ public final class WriteCommandExecutor {
     }
     boolean known =
         reportBuilder.request().lastKnown()
-            ? reportBuilder.checkReplicaNotEmptyAndReportIfStale()
+            ? reportBuilder.validateLocalReplica()
             : awaitReadBarrier(reportBuilder);
     if (!known) {
       return reportBuilder.build(Result.UNAVAILABLE);
@@ -127,7 +127,7 @@ public final class WriteCommandExecutor {
     WriteOrder.Fence fence = leadershipFenceFor(reportBuilder.request());
     boolean wrote = false;
     for (LocalFeed target : targets) {
-      if (mustRefuseWriteBecauseFarmIsBeingIngested(target, reportBuilder.request())) {
+      if (isUnforcedWriteToFarmBeingIngested(target, reportBuilder.request())) {
         reportBuilder.addWriteRefusedWhileIngestingError(target.feed());
       } else {
         wrote |= tryWriteToProxyOrKernel(target, fence, reportBuilder);
@@ -135,7 +135,7 @@ public final class WriteCommandExecutor {
     }
     if (wrote
         && reportBuilder.request().lastKnown()
-        && requestCoversAllRecordsNeededForFailover(reportBuilder.request(), targets)) {
+        && coversAllRecordsNeededForFailover(reportBuilder.request(), targets)) {
       onLastKnownWritten.run();
     }
     return reportBuilder.buildReportOfFinishedWrite(wrote);
@@ -161,8 +161,7 @@ public final class WriteCommandExecutor {
    * Returns whether the operator's request selects all records that a new leader would restore.
    * Only such a request can make this host ready to serve clients.
    */
-  private boolean requestCoversAllRecordsNeededForFailover(
-      WriteRequest request, List<LocalFeed> targets) {
+  private boolean coversAllRecordsNeededForFailover(WriteRequest request, List<LocalFeed> targets) {
     Scope scope = request.scope();
     boolean wholeFeeds = scope == null || scope.kind().isProxy();
     return !request.dryRun()
@@ -175,8 +174,7 @@ public final class WriteCommandExecutor {
     return leaderTerm == null || request.lastKnown() ? WriteOrder.Fence.NONE : leaderTerm;
   }
 
-  private static boolean mustRefuseWriteBecauseFarmIsBeingIngested(
-      LocalFeed local, WriteRequest request) {
+  private static boolean isUnforcedWriteToFarmBeingIngested(LocalFeed local, WriteRequest request) {
     return local.feed().kind().isProxy()
         && local.source().isIngesting()
         && !request.force()
@@ -251,7 +249,7 @@ public final class WriteCommandExecutor {
       throws InterruptedException {
     WriteOrder order = WriteOrder.ofOperatorRequest(table, reportBuilder.request(), abortCondition);
     CancellableTask<List<ScopeReport>> write =
-        local.writer().queueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.OPERATOR);
+        local.writer().enqueueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.OPERATOR);
     try {
       reportBuilder.addScopeReports(write.result().get());
       return true;

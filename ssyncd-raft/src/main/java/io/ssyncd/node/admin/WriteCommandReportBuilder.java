@@ -76,14 +76,14 @@ final class WriteCommandReportBuilder {
    * <p>Both can happen after a start without a quorum, because the member can then load only its
    * snapshot.
    */
-  boolean checkReplicaNotEmptyAndReportIfStale() {
+  boolean validateLocalReplica() {
     if (table.appliedIndex() == 0) {
       addError(
           "no records were written, because the local replica is empty: this member has no snapshot"
               + " and has had no quorum since it started");
       return false;
     }
-    if (isReplicaOlderThanBeforeRestart()) {
+    if (isReplicaBehindPreRestartLogIndex()) {
       addError(
           "the local replica is out of date: it is at log entry "
               + table.appliedIndex()
@@ -94,13 +94,13 @@ final class WriteCommandReportBuilder {
     return true;
   }
 
-  private boolean isReplicaOlderThanBeforeRestart() {
+  private boolean isReplicaBehindPreRestartLogIndex() {
     return table.appliedIndex() < freshness.lastUpToDateIndex();
   }
 
   private long millisSinceReplicaWasUpToDate() {
     long known = freshness.millisSinceLastUpToDate();
-    long snapshotAtMs = isReplicaOlderThanBeforeRestart() ? raft.figures().snapshotAtMs() : 0;
+    long snapshotAtMs = isReplicaBehindPreRestartLogIndex() ? raft.figures().snapshotAtMs() : 0;
     return snapshotAtMs == 0 ? known : Math.max(known, System.currentTimeMillis() - snapshotAtMs);
   }
 

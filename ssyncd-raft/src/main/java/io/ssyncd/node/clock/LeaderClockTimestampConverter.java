@@ -61,7 +61,7 @@ public final class LeaderClockTimestampConverter {
    *
    * @return true if the clocks agree, so that the timestamps need no conversion
    */
-  public boolean switchToLocalClockIfOldLeaderClockAgrees() {
+  public boolean tryAdoptLocalClockWithoutConversion() {
     boolean same = clock.leaderClockAheadOfLocalMs() == 0;
     if (same) {
       clock.switchToLocalClock();

@@ -65,7 +65,7 @@ final class ReplicaComparison {
    * Tells both members to copy their replicated state when they apply the log entry with this
    * comparison's ID. Call before proposing that entry.
    */
-  void askBothMembersToFreezeStateAtMarker() throws LogUnavailableException, InterruptedException {
+  void prepareBothMembersForComparison() throws LogUnavailableException, InterruptedException {
     for (String member : List.of(first, second)) {
       byte[] response = sender.send(member, new DiffRequest.PrepareComparison(request));
       if (response.length != 1 || response[0] != DiffRequestHandler.OK) {

@@ -153,15 +153,15 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     ReplicaComparison comparison =
         new ReplicaComparison(request, first, second, maxRecords, this::sendRequest);
     try {
-      comparison.askBothMembersToFreezeStateAtMarker();
-      commitEntryThatMakesMembersCopyState(request);
+      comparison.prepareBothMembersForComparison();
+      commitComparisonRequestToLog(request);
       return comparison.compare();
     } finally {
       comparison.tellMembersToDiscardStateCopies();
     }
   }
 
-  private void commitEntryThatMakesMembersCopyState(UUID comparisonId)
+  private void commitComparisonRequestToLog(UUID comparisonId)
       throws LogUnavailableException, InterruptedException {
     CompletableFuture<?> mark;
     try {

@@ -80,7 +80,7 @@ public final class FeedReadiness {
       boolean syncIntervalExceedsOneSecond,
       boolean vipFollowsLeader,
       boolean holdsVip,
-      StandbyProxyMarker marker) {}
+      ProxiesRunOnStandbyFlag marker) {}
 
   FeedReadiness(LocalFeed local) {
     this.local = local;
@@ -102,7 +102,7 @@ public final class FeedReadiness {
       return roleAndSettings.configured() ? refused : refused.asDeliberateLimitation();
     }
     boolean connected = local.source().isConnectedToProxyOrKernel();
-    trackTrafficConnectionAndStandbyUptime(roleAndSettings, connected, nowNanos);
+    updateTrafficAndConnectionHistory(roleAndSettings, connected, nowNanos);
     if (proxy && !connected) {
       Readiness absent = readinessIfProxyIsStoppedOnPurpose(roleAndSettings);
       if (absent != null) {
@@ -146,7 +146,7 @@ public final class FeedReadiness {
     return last != null && nowNanos - last < RECENT_TRAFFIC.toNanos();
   }
 
-  private void trackTrafficConnectionAndStandbyUptime(
+  private void updateTrafficAndConnectionHistory(
       RoleAndSettings roleAndSettings, boolean connected, long nowNanos) {
     long seen = local.source().countChangesCausedByClients();
     if (seen != traffic) {
@@ -171,7 +171,7 @@ public final class FeedReadiness {
     } else if (nowNanos - idleSinceNanos >= MIN_STANDBY_UPTIME.toNanos()) {
       ranOnStandby = true;
       if (!roleAndSettings.vipFollowsLeader()) {
-        roleAndSettings.marker().markProxiesAsExpectedToRunOnStandby();
+        roleAndSettings.marker().rememberThatProxiesRunOnStandby();
       }
     }
   }

@@ -132,9 +132,9 @@ public final class FeedSink {
    */
   void clearPartialWriteWarningIfObsolete(TableView table, long nowNanos) {
     if (isProxyEmptyAfterRestart()) {
-      health.resetToIdleIfCurrentStateIs(SinkState.PARTIAL);
+      health.resetToIdleIfInState(SinkState.PARTIAL);
     }
-    health.clearPartialStateIfFailuresAreObsolete(
+    health.markVerifiedIfWriteFailuresAreObsolete(
         table, nowNanos, report -> endpoint.isOpenAndMatches(end -> end.sink().isOver(report)));
   }
 }

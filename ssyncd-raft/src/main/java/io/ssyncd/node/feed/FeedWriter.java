@@ -92,7 +92,7 @@ public final class FeedWriter {
    * for example after a loss of leadership. Its outcome is recorded in {@link
    * SinkWriteHealthTracker} before any caller sees it.
    */
-  public CancellableTask<List<ScopeReport>> queueWriteToProxyOrKernel(
+  public CancellableTask<List<ScopeReport>> enqueueWriteToProxyOrKernel(
       WriteOrder order, WriteTrigger trigger) {
     CancellableTask<List<ScopeReport>> write =
         CancellableTask.of(() -> writeOnCurrentThread(order));
@@ -137,8 +137,7 @@ public final class FeedWriter {
     if (sink.isProxyEmptyAfterRestart()) {
       backlog.markAllRecordsUnwritten();
     }
-    UnwrittenRecordEstimator.BacklogAtWriteStart write =
-        backlog.markWriteStartedAndCaptureCounters(System.nanoTime());
+    UnwrittenRecordEstimator.BacklogAtWriteStart write = backlog.onWriteStarted(System.nanoTime());
     try {
       List<ScopeReport> reports = List.copyOf(end.sink().write(order));
       long records = reports.stream().mapToLong(ScopeReport::applied).sum();
@@ -170,7 +169,7 @@ public final class FeedWriter {
       return;
     }
     if (cancelled || trigger == WriteTrigger.OPERATOR) {
-      health.recordWriteErrorWithoutMarkingFailed(write, text);
+      health.onWriteAborted(write, text);
     } else {
       health.onWriteFailed(write, text);
     }

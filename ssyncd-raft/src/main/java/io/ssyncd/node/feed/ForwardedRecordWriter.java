@@ -73,9 +73,7 @@ final class ForwardedRecordWriter {
     this.loop = loop;
     this.retry = retry;
     this.initialWriteDone = initialWriteDone;
-    local
-        .standbyForwardingSwitch()
-        .setUnwrittenForwardedRecordCountSupplier(this::countUnwrittenRecords);
+    local.standbyForwardingSwitch().setForwardedWriteBacklogSupplier(this::countUnwrittenRecords);
   }
 
   /**
@@ -172,7 +170,7 @@ final class ForwardedRecordWriter {
 
   private WriteOrder writeParametersFor(Set<SessionKey> keys) {
     Set<Scope> scopes = keys.stream().map(SessionKey::scope).collect(Collectors.toSet());
-    return WriteOrder.ofStandbySyncWhileProxyMayServeClients(table, scopes, leaderTerm);
+    return WriteOrder.ofStandbySyncToPossiblyActiveProxy(table, scopes, leaderTerm);
   }
 
   /**

@@ -127,7 +127,7 @@ public final class LeaderFeed {
             loop,
             new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax()),
             this::areRecordsRestored);
-    intake.setHandlerForRecordsUncommittedAtClose(
+    intake.setUncommittedRecordHandler(
         local.standbyForwardingSwitch()::requeueForForwardingToLeader);
     ingest.addQueue(intake);
   }
@@ -152,7 +152,7 @@ public final class LeaderFeed {
    * Returns whether this term's first write to Pound or the kernel has succeeded, has failed, or
    * has been running for longer than the timeout.
    */
-  boolean hasFirstRestoreAttemptEndedOrTimedOut(Duration timeout) {
+  boolean hasInitialRestoreEndedOrTimedOut(Duration timeout) {
     return writeAttempted
         || phase == PromotionPhase.WRITTEN
         || phase == PromotionPhase.INGESTING
@@ -169,7 +169,7 @@ public final class LeaderFeed {
    * Treats the records as restored without writing them. Used for record kinds that the setting
    * {@code promotion.write} does not list.
    */
-  void markRecordsRestoredWithoutWriting() {
+  void skipRestoringRecords() {
     phase = PromotionPhase.WRITTEN;
   }
 
@@ -182,7 +182,7 @@ public final class LeaderFeed {
     CancellableTask<List<ScopeReport>> now =
         local
             .writer()
-            .queueWriteToProxyOrKernel(
+            .enqueueWriteToProxyOrKernel(
                 WriteOrder.ofPromotion(localTimeTable, leaderTerm),
                 FeedWriter.WriteTrigger.PROMOTION);
     write = now;
@@ -234,9 +234,7 @@ public final class LeaderFeed {
    * kernel. Does nothing before that, or if replication is already running.
    */
   void startIngest() {
-    if (phase != PromotionPhase.WRITTEN
-        || rebasingTimestamps
-        || !checkTimestampsAreLocalOrStartConversion()) {
+    if (phase != PromotionPhase.WRITTEN || rebasingTimestamps || !ensureTimestampsUseLocalClock()) {
       return;
     }
     if (local.source().tryStartIngest(intake)) {
@@ -250,8 +248,8 @@ public final class LeaderFeed {
    * Returns true if the timestamps of the replicated records need no conversion to this host's
    * clock. Otherwise starts the conversion and returns false.
    */
-  private boolean checkTimestampsAreLocalOrStartConversion() {
-    if (feed().kind().isProxy() || rebase.switchToLocalClockIfOldLeaderClockAgrees()) {
+  private boolean ensureTimestampsUseLocalClock() {
+    if (feed().kind().isProxy() || rebase.tryAdoptLocalClockWithoutConversion()) {
       return true;
     }
     rebasingTimestamps = true;

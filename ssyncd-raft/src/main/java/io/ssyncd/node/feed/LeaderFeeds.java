@@ -68,7 +68,7 @@ public final class LeaderFeeds {
       LeaderFeed feed = feedFactory.apply(localFeed);
       feeds.put(localFeed.feed(), feed);
       if (!order.contains(localFeed.feed().kind())) {
-        feed.markRecordsRestoredWithoutWriting();
+        feed.skipRestoringRecords();
       }
     }
   }
@@ -88,7 +88,7 @@ public final class LeaderFeeds {
    */
   public void startRestoringRecordsInConfiguredOrder() {
     while (currentKindIndex < order.size()
-        && haveFirstWritesOfKindEndedOrTimedOut(order.get(currentKindIndex))) {
+        && haveInitialRestoresEndedOrTimedOut(order.get(currentKindIndex))) {
       currentKindIndex++;
     }
     for (LeaderFeed feed : feeds.values()) {
@@ -99,10 +99,10 @@ public final class LeaderFeeds {
     }
   }
 
-  private boolean haveFirstWritesOfKindEndedOrTimedOut(Kind kind) {
+  private boolean haveInitialRestoresEndedOrTimedOut(Kind kind) {
     return feeds.values().stream()
         .filter(feed -> feed.feed().kind() == kind)
-        .allMatch(feed -> feed.hasFirstRestoreAttemptEndedOrTimedOut(kindTimeout));
+        .allMatch(feed -> feed.hasInitialRestoreEndedOrTimedOut(kindTimeout));
   }
 
   /**
@@ -176,8 +176,7 @@ public final class LeaderFeeds {
    * @return a future that completes with false if the sender must retry, for example because a
    *     queue is full or the term has ended
    */
-  public CompletableFuture<Boolean> commitForwardedRecordsThenWriteLocally(
-      List<SessionRecord> records) {
+  public CompletableFuture<Boolean> commitAndApplyForwardedRecords(List<SessionRecord> records) {
     boolean full =
         feeds.values().stream()
             .filter(feed -> feed.forwardedRecordWriter().isFull())

@@ -122,7 +122,7 @@ public final class LocalChangeForwardingSwitch {
    * Sets the supplier of the number of forwarded records that this leader has committed but not yet
    * written to its proxy or kernel.
    */
-  void setUnwrittenForwardedRecordCountSupplier(LongSupplier unwrittenRecordCount) {
+  void setForwardedWriteBacklogSupplier(LongSupplier unwrittenRecordCount) {
     unwrittenMerges = unwrittenRecordCount;
   }
 
@@ -133,7 +133,7 @@ public final class LocalChangeForwardingSwitch {
    * <p>On a standby, a record is pending until the leader acknowledges it. On the leader, it is
    * pending until it is written to the proxy or kernel.
    */
-  public long countPendingForwardedRecordsIfOverdue(long nowNanos) {
+  public long overdueForwardingBacklogSize(long nowNanos) {
     ForwardingQueue to = queue;
     long records = unwrittenMerges.getAsLong() + (to == null ? 0 : to.unacknowledgedCount());
     if (records == 0) {

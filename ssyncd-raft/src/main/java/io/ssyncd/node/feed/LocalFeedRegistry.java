@@ -307,7 +307,7 @@ public final class LocalFeedRegistry implements HostRecords {
     } else {
       try {
         endpoint = factory.open(feed);
-        endpoint.takenInElsewhere(this::isConvertedToAnotherKindOnPromotion);
+        endpoint.takenInElsewhere(this::isRestoredAsAnotherRecordKind);
         log.info("Replication of {} is enabled on this member.", feed);
       } catch (RuntimeException | LinkageError e) {
         refusal = String.valueOf(e.getMessage());
@@ -330,14 +330,14 @@ public final class LocalFeedRegistry implements HostRecords {
   boolean isRestoredWhenMemberBecomesLeader(Scope scope) {
     LocalFeed own = byFeed.get(Feed.of(scope));
     return own != null && own.isOpen() && promotionKinds.contains(scope.kind())
-        || isConvertedToAnotherKindOnPromotion(scope);
+        || isRestoredAsAnotherRecordKind(scope);
   }
 
   /**
    * Returns whether a new leader restores the records of this table or map by converting them to
    * another record kind. Thread-safe.
    */
-  private boolean isConvertedToAnotherKindOnPromotion(Scope scope) {
+  private boolean isRestoredAsAnotherRecordKind(Scope scope) {
     return publishedFeeds.stream()
         .filter(local -> promotionKinds.contains(local.feed().kind()))
         .anyMatch(

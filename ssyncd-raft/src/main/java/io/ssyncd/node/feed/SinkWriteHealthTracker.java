@@ -77,8 +77,7 @@ public final class SinkWriteHealthTracker {
     }
   }
 
-  private void transitionUnlessPromotionWriteIsRunning(
-      SinkState next, @Nullable Object writeToken) {
+  private void transitionUnlessLeaderRestoreIsRunning(SinkState next, @Nullable Object writeToken) {
     if (promotionWrite == null || promotionWrite == writeToken) {
       promotionWrite = null;
       transitionTo(next);
@@ -97,7 +96,7 @@ public final class SinkWriteHealthTracker {
    */
   synchronized void onPromotionCancelled() {
     promotionWrite = null;
-    resetToIdleIfCurrentStateIs(SinkState.WRITING);
+    resetToIdleIfInState(SinkState.WRITING);
   }
 
   /**
@@ -116,7 +115,7 @@ public final class SinkWriteHealthTracker {
     lastError = null;
     writes++;
     boolean complete = reports.stream().allMatch(ScopeReport::complete);
-    transitionUnlessPromotionWriteIsRunning(
+    transitionUnlessLeaderRestoreIsRunning(
         complete ? SinkState.VERIFIED : SinkState.PARTIAL, writeToken);
     logUnrestoredRecordsIfReasonsChanged();
   }
@@ -178,8 +177,8 @@ public final class SinkWriteHealthTracker {
    * replication of local changes could not be started after the write.
    */
   synchronized void onWriteFailed(Object writeToken, String error) {
-    recordWriteErrorWithoutMarkingFailed(writeToken, error);
-    transitionUnlessPromotionWriteIsRunning(SinkState.FAILED, writeToken);
+    onWriteAborted(writeToken, error);
+    transitionUnlessLeaderRestoreIsRunning(SinkState.FAILED, writeToken);
   }
 
   /**
@@ -189,7 +188,7 @@ public final class SinkWriteHealthTracker {
    * write was such a restore, this method lifts that restriction by calling {@link
    * #onPromotionCancelled}, because the restore may not be retried soon.
    */
-  synchronized void recordWriteErrorWithoutMarkingFailed(Object writeToken, String error) {
+  synchronized void onWriteAborted(Object writeToken, String error) {
     lastError = error;
     failures++;
     if (promotionWrite == writeToken) {
@@ -201,7 +200,7 @@ public final class SinkWriteHealthTracker {
    * Resets the state to IDLE if it equals the given state. Used when that state is obsolete, for
    * example after a proxy restart or while standby sync is paused.
    */
-  public synchronized void resetToIdleIfCurrentStateIs(SinkState obsoleteState) {
+  public synchronized void resetToIdleIfInState(SinkState obsoleteState) {
     if (state == obsoleteState) {
       transitionTo(SinkState.IDLE);
     }
@@ -214,7 +213,7 @@ public final class SinkWriteHealthTracker {
    *
    * @param isResolved tests whether the failures in a report are obsolete
    */
-  void clearPartialStateIfFailuresAreObsolete(
+  void markVerifiedIfWriteFailuresAreObsolete(
       TableView table, long nowNanos, Predicate<ScopeReport> isResolved) {
     NodeStatus.SinkStatus now = status();
     Instant written = now.lastWrite();

@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>During a write, a proxy may fail to report the sessions that its clients create. A proxy with
  * client traffic is therefore written only if ssyncd can recover those sessions afterwards; see
- * {@link WriteOrder#ofStandbySyncWhileProxyMayServeClients}.
+ * {@link WriteOrder#ofStandbySyncToPossiblyActiveProxy}.
  *
  * <p>Confined to the node thread, except for {@link #cancelStandbySyncUnlessFollower}, the status
  * getters and the {@link TableListener} methods. The listener methods must receive every log entry.
@@ -148,13 +148,13 @@ public final class StandbySyncScheduler implements TableListener {
     addAndRemoveStandbySyncTrackers();
     for (StandbySyncTracker feed : feedSyncs.values()) {
       LocalFeed local = feed.localFeed();
-      String serving = explainWhyLocalProxyMayBeInUse(feed, now);
+      String serving = explainWhyProxyMayBeServingClients(feed, now);
       String why = local.standbyForwardingSwitch().canForwardToLeader() ? null : serving;
       feed.setPauseReason(why);
       if (why != null) {
         // Writes are paused, so clear the warning about an earlier failed write. A separate warning
         // (not-kept-current) already reports the pause.
-        local.health().resetToIdleIfCurrentStateIs(SinkState.FAILED);
+        local.health().resetToIdleIfInState(SinkState.FAILED);
       }
       feed.onProxyOrKernelLostRecords(local.sink().pollScopesFlushedByOtherPrograms(), now);
       if (why == null && feed.isWriteDue(now) && budget.mayStartNextTask(now)) {
@@ -183,7 +183,8 @@ public final class StandbySyncScheduler implements TableListener {
    * Returns why clients may be using the local proxy. Returns null if the proxy is idle, and always
    * for kernel tables.
    */
-  private @Nullable String explainWhyLocalProxyMayBeInUse(StandbySyncTracker feed, long nowNanos) {
+  private @Nullable String explainWhyProxyMayBeServingClients(
+      StandbySyncTracker feed, long nowNanos) {
     if (!feed.feed().kind().isProxy()) {
       return null;
     }

@@ -159,10 +159,10 @@ final class StandbySyncTracker {
     lastFullSyncNanos = scopes.isEmpty() ? System.nanoTime() : lastFullSyncNanos;
     WriteOrder order =
         proxyMayHaveClients
-            ? WriteOrder.ofStandbySyncWhileProxyMayServeClients(table, scopes, abortCheck)
+            ? WriteOrder.ofStandbySyncToPossiblyActiveProxy(table, scopes, abortCheck)
             : WriteOrder.ofStandbySync(table, scopes, abortCheck);
     CancellableTask<List<ScopeReport>> now =
-        local.writer().queueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.STANDBY_SYNC);
+        local.writer().enqueueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.STANDBY_SYNC);
     write = now;
     return now;
   }

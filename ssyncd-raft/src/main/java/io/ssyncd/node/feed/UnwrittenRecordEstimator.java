@@ -123,7 +123,7 @@ final class UnwrittenRecordEstimator {
     written = changes;
   }
 
-  synchronized BacklogAtWriteStart markWriteStartedAndCaptureCounters(long nowNanos) {
+  synchronized BacklogAtWriteStart onWriteStarted(long nowNanos) {
     BacklogAtWriteStart write = new BacklogAtWriteStart(changes, losses, nowNanos);
     running = write;
     writtenNanos = null;

@@ -102,10 +102,10 @@ final class RecordHistoryLogScan {
   }
 
   private void addBatchToHistories(long index, long atMs, Entry.Batch batch) {
-    if (replayFilter.discardInferredLeaderIfBatchShowsNewerOne(batch)) {
+    if (replayFilter.forgetInferredLeaderIfSuperseded(batch)) {
       resetHistories();
     }
-    if (!replayFilter.acceptBatchIfNextFromCurrentLeader(batch)) {
+    if (!replayFilter.acceptBatchIfNextInSequence(batch)) {
       return;
     }
     for (Mutation mutation : batch.mutations()) {

@@ -35,7 +35,7 @@ final class StaleOrDuplicateEntryFilter {
    * Returns whether the state machine applied this batch, which requires that it is the current
    * leader's next batch in sequence. If so, advances the expected sequence number.
    */
-  boolean acceptBatchIfNextFromCurrentLeader(Entry.Batch batch) {
+  boolean acceptBatchIfNextInSequence(Entry.Batch batch) {
     if (!epochAssumed && epoch == 0) {
       inferLeaderFromBatch(batch);
       return true;
@@ -60,7 +60,7 @@ final class StaleOrDuplicateEntryFilter {
    *
    * @return true if the inferred leader was forgotten
    */
-  boolean discardInferredLeaderIfBatchShowsNewerOne(Entry.Batch batch) {
+  boolean forgetInferredLeaderIfSuperseded(Entry.Batch batch) {
     boolean refuted = epochAssumed && batch.epoch() > epoch && batch.epoch() < firstLogIndex;
     if (refuted) {
       epoch = 0;

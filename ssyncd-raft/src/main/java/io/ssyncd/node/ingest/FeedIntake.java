@@ -103,7 +103,7 @@ public final class FeedIntake implements Intake {
    * Sets the callback that receives the records that may be uncommitted when the queue closes, and
    * any records offered later. The callback must not block.
    */
-  public void setHandlerForRecordsUncommittedAtClose(Consumer<SessionRecord> receiver) {
+  public void setUncommittedRecordHandler(Consumer<SessionRecord> receiver) {
     synchronized (pending) {
       uncommitted = receiver;
     }
@@ -238,7 +238,7 @@ public final class FeedIntake implements Intake {
    * Returns true if this queue has dropped changes in an overflow and has since drained enough for
    * the source to report all its records again. Returns true only once per overflow.
    */
-  boolean checkAndClearRecoveredFromOverflow() {
+  boolean clearOverflowFlagIfDrained() {
     synchronized (pending) {
       boolean caughtUp =
           pending.size() <= Math.min(RESYNC_THRESHOLD, maxKeys / 2) && bytes <= MAX_BYTES / 2;
@@ -265,12 +265,12 @@ public final class FeedIntake implements Intake {
 
   /**
    * Closes the queue and passes its uncommitted records to the handler from {@link
-   * #setHandlerForRecordsUncommittedAtClose}. Called when the term ends or replication is stopped.
+   * #setUncommittedRecordHandler}. Called when the term ends or replication is stopped.
    */
   void close() {
     synchronized (pending) {
       closed = true;
-      handOffQueuedAndInFlightRecords();
+      passUncommittedRecordsToHandler();
       inFlight.clear();
       pending.clear();
       bytes = 0;
@@ -280,10 +280,10 @@ public final class FeedIntake implements Intake {
 
   /**
    * Passes all records that may be uncommitted, both queued and already proposed, to the handler
-   * from {@link #setHandlerForRecordsUncommittedAtClose}. Skips a proposed record if a queued
-   * change has since replaced or deleted it.
+   * from {@link #setUncommittedRecordHandler}. Skips a proposed record if a queued change has since
+   * replaced or deleted it.
    */
-  private void handOffQueuedAndInFlightRecords() {
+  private void passUncommittedRecordsToHandler() {
     Stream.concat(
             inFlight.stream()
                 .filter(each -> !pending.containsKey(keyOf(each)))

@@ -212,7 +212,7 @@ public final class IngestBatcher {
     }
     builder.clear();
     limits.startCountingRecordsAddedByNewBatch();
-    Set<FeedIntake> from = fillBatchAndReturnSourceQueues();
+    Set<FeedIntake> from = drainQueuesIntoBatch();
     if (builder.mutations() > 0) {
       byte[] bytes = builder.encode(member, leaderTerm.firstEntryIndex(), sequence + 1);
       batchInFlight = true;
@@ -223,7 +223,7 @@ public final class IngestBatcher {
     } else {
       notifyWaitersOfDrainedQueues();
       notifyCapacityAvailable();
-      scheduleRetryOfChangesAwaitingUpgrade();
+      schedulePollForMemberUpgrades();
     }
   }
 
@@ -247,7 +247,7 @@ public final class IngestBatcher {
    * Schedules another attempt to propose the queued changes that are blocked until all members are
    * upgraded. No event signals the upgrade, so polling is needed.
    */
-  private void scheduleRetryOfChangesAwaitingUpgrade() {
+  private void schedulePollForMemberUpgrades() {
     if (!pollScheduled && intakes.stream().anyMatch(intake -> !intake.isEmpty())) {
       pollScheduled = true;
       NodeLoop.Timer unused =
@@ -264,7 +264,7 @@ public final class IngestBatcher {
    * Fills the batch and returns the queues that contributed. The starting queue rotates, so that a
    * busy source cannot starve the others.
    */
-  private Set<FeedIntake> fillBatchAndReturnSourceQueues() {
+  private Set<FeedIntake> drainQueuesIntoBatch() {
     List<FeedIntake> all = new ArrayList<>(intakes);
     Set<FeedIntake> from = new HashSet<>();
     FeedIntake ahead = priorityIntake;
@@ -371,7 +371,7 @@ public final class IngestBatcher {
    */
   private void notifyCapacityAvailable() {
     for (FeedIntake intake : intakes) {
-      if (intake.checkAndClearRecoveredFromOverflow()) {
+      if (intake.clearOverflowFlagIfDrained()) {
         onCapacityAvailable.accept(intake);
       }
     }

@@ -180,7 +180,7 @@ public final class LeadershipTransferCoordinator {
    *
    * @param isLeader whether this member is currently the leader
    */
-  public void handOverAsWitnessOrInMaintenanceMode(boolean isLeader) {
+  public void handOverBecauseIneligibleToLead(boolean isLeader) {
     if (!isLeader) {
       warning = null;
     } else {
@@ -281,8 +281,7 @@ public final class LeadershipTransferCoordinator {
           "This leader is not ready to serve clients ({}). {} is better prepared to lead.",
           readiness.describe(),
           successor);
-      startTransfer(
-          successor, policy.recordHandoverAndGetPauseBeforeNext(), retryBackoff.nextDelay());
+      startTransfer(successor, policy.startHandoverBackoff(), retryBackoff.nextDelay());
     }
   }
 
@@ -290,7 +289,7 @@ public final class LeadershipTransferCoordinator {
    * Records this member's readiness without starting a leadership transfer, even if this member is
    * the leader.
    */
-  public void recordOwnReadinessWithoutHandover(MemberReadiness readiness) {
+  public void updateLocalReadinessWithoutHandover(MemberReadiness readiness) {
     handOverIfNotReady(/* isLeader= */ false, readiness);
   }
 

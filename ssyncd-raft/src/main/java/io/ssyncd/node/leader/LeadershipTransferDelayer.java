@@ -64,14 +64,14 @@ public final class LeadershipTransferDelayer {
       @Nullable String target, CompletableFuture<Void> transferAllowed) {
     if (transferAllowed.isDone()
         || !raft.status().quorum()
-        || !mayNonTargetMemberHaveUnreplicatedSessions(target)) {
+        || !mayTransferLoseUnreplicatedSessions(target)) {
       transferAllowed.complete(null);
     } else {
       var unused = loop.schedule(POLL, () -> completeWhenTransferAllowed(target, transferAllowed));
     }
   }
 
-  private boolean mayNonTargetMemberHaveUnreplicatedSessions(@Nullable String target) {
+  private boolean mayTransferLoseUnreplicatedSessions(@Nullable String target) {
     if (!self.equals(target) && hasUncommittedSessions.getAsBoolean()) {
       return true;
     }

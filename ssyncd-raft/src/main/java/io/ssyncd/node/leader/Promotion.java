@@ -221,7 +221,7 @@ public final class Promotion {
     if (isWaitingForFirstEntryOfTerm(now)) {
       OptionalLong index = table.appliedAt(now.firstEntryRequestId());
       if (index.isPresent()) {
-        if (isOwnLeadershipPeriodStillCurrent(index.getAsLong())) {
+        if (isThisMembersPromotionStillInEffect(index.getAsLong())) {
           onFirstEntryOfTermApplied(now, index.getAsLong());
         } else {
           abortPromotionAndRetryAfterBackoff(
@@ -229,7 +229,7 @@ public final class Promotion {
         }
       }
     } else if (now.firstEntryIndex() != 0
-        && !isOwnLeadershipPeriodStillCurrent(now.firstEntryIndex())) {
+        && !isThisMembersPromotionStillInEffect(now.firstEntryIndex())) {
       abortPromotionAndRetryAfterBackoff(
           describeWhatSupersededThisPromotion()
               + " superseded this member's epoch "
@@ -242,7 +242,7 @@ public final class Promotion {
    * one and belongs to this member. A later leader's first log entry or a snapshot restore ends a
    * leadership period.
    */
-  private boolean isOwnLeadershipPeriodStillCurrent(long periodStartIndex) {
+  private boolean isThisMembersPromotionStillInEffect(long periodStartIndex) {
     return table.epoch() == periodStartIndex && config.name().equals(table.ingester());
   }
 
@@ -398,7 +398,7 @@ public final class Promotion {
       return;
     }
     sinks.startRestoringRecordsInConfiguredOrder();
-    if (!verified && ensureServicesStartedAndCheckIfReady(now) && sinks.areAllRecordsRestored()) {
+    if (!verified && ensureReplicatedServicesAreReady(now) && sinks.areAllRecordsRestored()) {
       verified = true;
       String outcome = describePromotionOutcome(sinks.countUnrestoredRecords());
       if (state.currentState() == NodeState.WRITING) {
@@ -438,7 +438,7 @@ public final class Promotion {
    * on this leader. The first call starts them. They start without waiting for the writes to Pound
    * and the kernel, so that an unreachable Pound cannot block them.
    */
-  private boolean ensureServicesStartedAndCheckIfReady(LeaderTerm activeTerm) {
+  private boolean ensureReplicatedServicesAreReady(LeaderTerm activeTerm) {
     CompletableFuture<Void> begun = services;
     if (begun == null) {
       begun = delegate.startServices(activeTerm);

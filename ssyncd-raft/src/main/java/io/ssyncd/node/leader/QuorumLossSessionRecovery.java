@@ -155,7 +155,7 @@ public final class QuorumLossSessionRecovery {
    * records. Only this host knows its clients' sessions in that case. Call before this member first
    * publishes its status.
    */
-  public void markSessionsUnreplicatedIfClusterIsEmpty() {
+  public void detectSessionsThatPredateCluster() {
     if (!servedWithoutQuorum
         && mayPredateCluster
         && vip.get().holdsVip()
@@ -188,7 +188,7 @@ public final class QuorumLossSessionRecovery {
     long now = System.nanoTime();
     this.leaderIsBetterPrepared = leaderIsBetterPrepared;
     if (!view.leads()) {
-      markSessionsUnreplicatedIfClusterIsEmpty();
+      detectSessionsThatPredateCluster();
     }
     servedBeforeCluster &= !view.leads();
     mayPredateCluster =
@@ -201,7 +201,7 @@ public final class QuorumLossSessionRecovery {
     if (!status.quorum()) {
       quorumRestoredNanos = null;
       resetWaitForLocalSessionsToCommit();
-      keepServingWithoutQuorumIfHoldingVip(localReplicaRestored, now);
+      keepVipHolderServingWithoutQuorum(localReplicaRestored, now);
     } else {
       quorumLostNanos = null;
       tries = 0;
@@ -229,7 +229,7 @@ public final class QuorumLossSessionRecovery {
         && members.state(leader) == NodeState.INGESTING;
   }
 
-  private void keepServingWithoutQuorumIfHoldingVip(boolean localReplicaRestored, long nowNanos) {
+  private void keepVipHolderServingWithoutQuorum(boolean localReplicaRestored, long nowNanos) {
     quorumLostNanos = quorumLostNanos == null ? Long.valueOf(nowNanos) : quorumLostNanos;
     if (!vip.get().holdsVip()) {
       return;
@@ -237,7 +237,7 @@ public final class QuorumLossSessionRecovery {
     if (!localReplicaRestored) {
       if (nowNanos - quorumLostNanos >= deadline.toNanos()
           && mayStartRestoreFromLocalReplica(nowNanos)) {
-        restoreFromLocalReplica(WriteRequest.ofQuorumlessWriteFromLocalReplica(ALL, null));
+        restoreFromLocalReplica(WriteRequest.ofRestoreFromLocalReplica(ALL, null));
       }
     } else if (nowNanos - quorumLostNanos >= minOutage.toNanos()) {
       if (warning == null || servedBeforeCluster) {
@@ -352,8 +352,7 @@ public final class QuorumLossSessionRecovery {
     for (LocalFeed local : lacking) {
       Kind kind = local.feed().kind();
       Scope scope = kind.isProxy() ? new Scope(kind, local.feed().name()) : null;
-      restoreFromLocalReplica(
-          WriteRequest.ofQuorumlessWriteFromLocalReplica(EnumSet.of(kind), scope));
+      restoreFromLocalReplica(WriteRequest.ofRestoreFromLocalReplica(EnumSet.of(kind), scope));
     }
   }
 

@@ -65,8 +65,7 @@ public final class VipHolderHandover {
   }
 
   /** Returns whether this member leads but must not take the VIP from its holder yet. */
-  public boolean mustLeaderLeaveVipOnPeerForNow(
-      PromotionState.PromotionSnapshot view, VipWatch vip) {
+  public boolean mustDelayTakingVipFromPeer(PromotionState.PromotionSnapshot view, VipWatch vip) {
     Duration window = holderReachable ? WINDOW.multipliedBy(2) : WINDOW;
     Duration wait = transfer.isDone() ? window : config.promotion().deadline();
     return view.leads()
@@ -81,7 +80,7 @@ public final class VipHolderHandover {
   public void handOverIfVipHolderIsHealthy(
       PromotionState.PromotionSnapshot view, VipWatch vip, MemberReadiness own) {
     long term = raft.status().term();
-    if (term == transferTerm || !mustLeaderLeaveVipOnPeerForNow(view, vip)) {
+    if (term == transferTerm || !mustDelayTakingVipFromPeer(view, vip)) {
       holderReachable = false;
       return;
     }

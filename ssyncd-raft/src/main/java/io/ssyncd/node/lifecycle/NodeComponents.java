@@ -32,7 +32,7 @@ import io.ssyncd.node.feed.FollowerTrafficDetector;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.feed.StandbyProxyMarker;
+import io.ssyncd.node.feed.ProxiesRunOnStandbyFlag;
 import io.ssyncd.node.feed.StandbySyncScheduler;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.history.Histories;
@@ -247,7 +247,7 @@ public final class NodeComponents {
             feeds,
             writes::write,
             vipMonitor::vipWatch,
-            new EmptyClusterCheck(table, freshness, clears::canDistinguishNewFromReplayedClears),
+            new EmptyClusterCheck(table, freshness, clears::canDetectReplayedClearCommands),
             members);
     LeadershipTransferDelayer transferDelay =
         new LeadershipTransferDelayer(
@@ -271,8 +271,9 @@ public final class NodeComponents {
                 vipMonitor::vipWatch,
                 this::readinessToHoldVip,
                 maintenanceMode::isEnabled,
-                clears::canDistinguishNewFromReplayedClears,
-                new StandbyProxyMarker(config.dataDirectory(), threads.persistence()::execute)));
+                clears::canDetectReplayedClearCommands,
+                new ProxiesRunOnStandbyFlag(
+                    config.dataDirectory(), threads.persistence()::execute)));
     this.transferChecks =
         new HandoverPrecheck(
             config.name(),
@@ -334,7 +335,7 @@ public final class NodeComponents {
             toWrite,
             feeds,
             loop,
-            clears::canDistinguishNewFromReplayedClears,
+            clears::canDetectReplayedClearCommands,
             vipMonitor::vipWatch);
     this.merge =
         new SessionMerge(

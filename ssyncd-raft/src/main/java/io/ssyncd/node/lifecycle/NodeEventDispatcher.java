@@ -52,14 +52,14 @@ public final class NodeEventDispatcher {
   public void initializeBeforeRaftLogStarts() {
     components.table.onApplied(
         new LeaderChangeOrCommandListener(
-            components.threads.node(), this::applyLeadershipAndFarmStartStopChanges));
+            components.threads.node(), this::reconcileWithReplicatedState));
     components.table.onApplied(components.clears);
     components.table.onApplied(components.purgeCompactor);
     components.table.onApplied(components.standbySync);
     components.table.onApplied(components.merge);
     components.table.onApplied(components.diffs.listener());
     components.raft.answer(
-        components.services.createRouterOfPeerRequestsToServices(
+        components.services.createPeerRequestRouter(
             components.merge.createMergeRequestHandler(components.diffs)));
     components.services.start(
         components.raft,
@@ -68,7 +68,7 @@ public final class NodeEventDispatcher {
         components.members,
         components.table);
     components.vipMonitor.start();
-    components.recovery.markSessionsUnreplicatedIfClusterIsEmpty();
+    components.recovery.detectSessionsThatPredateCluster();
     components.track.start(components.tuning.trackFileInterval());
     components.threads.node().execute(components.changes::notifyIfStateChanged);
   }
@@ -184,7 +184,7 @@ public final class NodeEventDispatcher {
    * operator has ordered. Called after this member has applied a leader's first log entry (OPEN),
    * an operator command or a snapshot.
    */
-  private void applyLeadershipAndFarmStartStopChanges() {
+  private void reconcileWithReplicatedState() {
     components.promotion.continueOrRestartPromotion();
     if (!components.config.witness()) {
       components.feeds.reconcileEndpointsWithReplicationState();
@@ -201,10 +201,10 @@ public final class NodeEventDispatcher {
     components.readiness.recompute();
     MemberReadiness readiness = components.readiness.localReadiness();
     if (components.config.witness()) {
-      components.transfers.handOverAsWitnessOrInMaintenanceMode(promotion.isLeader());
+      components.transfers.handOverBecauseIneligibleToLead(promotion.isLeader());
     } else if (components.maintenanceMode.isEnabled()) {
-      components.transfers.recordOwnReadinessWithoutHandover(readiness);
-      components.transfers.handOverAsWitnessOrInMaintenanceMode(promotion.isLeader());
+      components.transfers.updateLocalReadinessWithoutHandover(readiness);
+      components.transfers.handOverBecauseIneligibleToLead(promotion.isLeader());
     } else {
       components.transfers.handOverToVipHolderAfterHoldDown(isLeadingWithoutVip(), readiness);
       components.transfers.handOverIfNotReady(promotion.isLeader(), readiness);
@@ -236,7 +236,7 @@ public final class NodeEventDispatcher {
   }
 
   private void updateLeaderChangeHistory(LogStatus now) {
-    components.leaders.recordLeaderAndPromotionProgress(
+    components.leaders.updateFromRaftStatus(
         now,
         leader ->
             leader.equals(components.config.name())
@@ -263,7 +263,7 @@ public final class NodeEventDispatcher {
   }
 
   private void refreshClusterViewAndPublishStatus() {
-    components.members.sampleCommitIndexAndRememberLeader(components.raft.status());
+    components.members.trackCommitIndexAndLeader(components.raft.status());
     components.leaderClockOffset.updateClockOffsetEstimates(
         components.members.listMembers(), components.config.name());
     logMembershipChanges();
@@ -332,8 +332,8 @@ public final class NodeEventDispatcher {
     lastLeader = leader == null ? lastLeader : leader;
     for (LocalFeed local : components.feeds.feedsIncludingThoseThatFailedToOpen()) {
       if (left) {
-        local.health().resetToIdleIfCurrentStateIs(SinkState.FAILED);
-        local.health().resetToIdleIfCurrentStateIs(SinkState.PARTIAL);
+        local.health().resetToIdleIfInState(SinkState.FAILED);
+        local.health().resetToIdleIfInState(SinkState.PARTIAL);
       }
       local.recheckHealth(components.table, System.nanoTime());
     }

@@ -99,9 +99,8 @@ public final class NodeShutdown {
             List.of(MAX_HANDOVER_WAIT, components.track.maxTimeToKeepVipAfterStepDown()));
     boolean ended =
         awaitCondition(
-            () -> !components.track.mayHoldVipWithEnoughPriorityToKeepIt() || failed.getAsBoolean(),
-            timeout);
-    if (!ended || components.track.mayHoldVipWithEnoughPriorityToKeepIt()) {
+            () -> !components.track.mightStillBeKeepingVip() || failed.getAsBoolean(), timeout);
+    if (!ended || components.track.mightStillBeKeepingVip()) {
       log.warn("No other member has taken the VIP yet. This member stops anyway.");
     } else if (!awaitCondition(
         () -> components.merge.queues().stream().allMatch(q -> q.depth() == 0), STEP_TIMEOUT)) {

@@ -118,7 +118,7 @@ final class NodeThreadWatchdog {
       components
           .successors
           .findBestSuccessorMatching(
-              this::hasFewerOutagesThanThisStalledLeader, components.raft.status())
+              this::wouldServeBetterThanStalledLeader, components.raft.status())
           .ifPresent(this::transferLeadershipTo);
     }
   }
@@ -127,7 +127,7 @@ final class NodeThreadWatchdog {
    * Returns whether the given member could serve more clients than this leader. The comparison
    * assumes that this leader serves no clients, because its node thread is stalled.
    */
-  private boolean hasFewerOutagesThanThisStalledLeader(MemberReadiness member) {
+  private boolean wouldServeBetterThanStalledLeader(MemberReadiness member) {
     Readiness stuck = Readiness.unavailable("the daemon's main loop is stalled");
     return MemberReadinessRanking.hasFewerOutages(
         member, components.readiness.localReadiness().with(MemberReadiness.DAEMON, stuck));

@@ -129,7 +129,7 @@ public final class ClusterMemberView {
   }
 
   /** Records the current commit index and leader. Call several times a second. */
-  public synchronized void sampleCommitIndexAndRememberLeader(LogStatus status) {
+  public synchronized void trackCommitIndexAndLeader(LogStatus status) {
     if (samples.size() == SAMPLES) {
       samples.removeFirst();
     }
@@ -241,7 +241,7 @@ public final class ClusterMemberView {
    * Returns whether another member reports itself as ready or catching up for the named farm or
    * record kind.
    */
-  public boolean isFarmOrKindReadyOrCatchingUpOnAnyPeer(String farmOrRecordKind) {
+  public boolean isReadyOrCatchingUpOnAnyPeer(String farmOrRecordKind) {
     return listMembers().stream()
         .filter(known -> !known.name().equals(self))
         .map(known -> known.readiness().subjects().get(farmOrRecordKind))
@@ -256,7 +256,7 @@ public final class ClusterMemberView {
    *
    * @return a member that has the feature, or empty if this host need not have it
    */
-  public Optional<String> findPeerWithFeatureIfLeaderOrAllPeersHaveIt(String featureName) {
+  public Optional<String> findPeerThatHasExpectedHostFeature(String featureName) {
     List<MemberInfo> others =
         listMembers().stream()
             .filter(known -> !known.name().equals(self))
@@ -296,7 +296,7 @@ public final class ClusterMemberView {
       lagMs = replicationLagMs(status.appliedIndex(), Duration.ZERO);
     } else if (memberInfo.statusMessage() != null) {
       applied = memberInfo.statusMessage().appliedIndex();
-      lagEntries = Math.max(0, commitIndexSampledAtLeastThisLongAgo(statusMaxAge) - applied);
+      lagEntries = Math.max(0, pastCommitIndex(statusMaxAge) - applied);
       lagMs = replicationLagMs(applied, statusMaxAge);
     }
     return new NodeStatus.MemberStatus(
@@ -420,7 +420,7 @@ public final class ClusterMemberView {
     return time.toNanos() / 1e6;
   }
 
-  private synchronized long commitIndexSampledAtLeastThisLongAgo(Duration timeAgo) {
+  private synchronized long pastCommitIndex(Duration timeAgo) {
     long then = System.nanoTime() - timeAgo.toNanos();
     long index = 0;
     for (CommitIndexSample sample : samples) {

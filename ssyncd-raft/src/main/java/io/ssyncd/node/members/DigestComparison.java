@@ -122,18 +122,14 @@ final class DigestComparison {
     List<ScopeDigests> scopes = new ArrayList<>();
     for (Scope scope : all) {
       List<ReportedDigest> membersWithDigest =
-          compared.stream()
-              .filter(each -> findReportedDigestOfFarmTableOrMap(each, scope) != null)
-              .toList();
+          compared.stream().filter(each -> findReportedDigest(each, scope) != null).toList();
       String majorityDigest =
           mostCommonDigest(
               membersWithDigest,
-              each ->
-                  java.util.Objects.requireNonNull(findReportedDigestOfFarmTableOrMap(each, scope))
-                      .digest());
+              each -> java.util.Objects.requireNonNull(findReportedDigest(each, scope)).digest());
       List<ScopeDigest> members = new ArrayList<>();
       for (ReportedDigest each : compared) {
-        MarkedScopes.Marked found = findReportedDigestOfFarmTableOrMap(each, scope);
+        MarkedScopes.Marked found = findReportedDigest(each, scope);
         members.add(
             found == null
                 ? new ScopeDigest(each.member(), Result.UNKNOWN, null, null)
@@ -153,7 +149,7 @@ final class DigestComparison {
    * from an otherwise complete report, returns the digest of an empty table. Returns null if the
    * digest is missing from an incomplete report.
    */
-  private static MarkedScopes.@Nullable Marked findReportedDigestOfFarmTableOrMap(
+  private static MarkedScopes.@Nullable Marked findReportedDigest(
       ReportedDigest reported, Scope scope) {
     MemberStatusMessage.StateDigest mark = nonNullStateDigestOf(reported);
     return mark.scopes().getOrDefault(scope, mark.listsAllScopes() ? EMPTY_SCOPE_DIGEST : null);
@@ -192,7 +188,7 @@ final class DigestComparison {
   /**
    * Returns whether a reachable member has not yet reported a digest at or after the given index.
    */
-  static boolean hasReachableMemberYetToReportDigest(DigestReport report, long minIndex) {
+  static boolean isAwaitingDigestFromReachableMember(DigestReport report, long minIndex) {
     return report.index() < minIndex
         || report.members().stream().anyMatch(member -> member.result() == Result.BEHIND);
   }

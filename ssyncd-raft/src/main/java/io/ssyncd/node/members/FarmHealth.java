@@ -105,7 +105,7 @@ public record FarmHealth(SortedMap<String, FarmProblemType> problems) {
             subjects.put(FARM_PREFIX + name, toFarmReadiness(problem));
           }
         });
-    return MemberReadiness.inferredForMemberOfOlderRelease(subjects);
+    return MemberReadiness.inferredForMemberThatSendsNoReport(subjects);
   }
 
   private static Readiness toFarmReadiness(FarmProblemType problem) {

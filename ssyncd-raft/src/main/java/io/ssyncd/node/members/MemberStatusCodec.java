@@ -109,13 +109,13 @@ public final class MemberStatusCodec {
       }
     }
     if (message.release() != null) {
-      putFieldWithNameAndPayloadIfItFits(to, RELEASE, message.release(), new byte[0]);
+      putNamedFieldIfBufferHasSpace(to, RELEASE, message.release(), new byte[0]);
     }
     message
         .maintenance()
         .forEach(
             (farm, payload) ->
-                putFieldWithNameAndPayloadIfItFits(to, MAINTENANCE, farm, payload.toArray()));
+                putNamedFieldIfBufferHasSpace(to, MAINTENANCE, farm, payload.toArray()));
     if (message.stateDigest() != null) {
       putStateDigest(to, message.stateDigest());
     }
@@ -123,18 +123,15 @@ public final class MemberStatusCodec {
         .configurations()
         .forEach(
             (farm, digest) ->
-                putFieldWithNameAndPayloadIfItFits(
-                    to, CONFIGURATION, farm, truncateDigest(digest)));
-    message
-        .parts()
-        .forEach(part -> putFieldWithNameAndPayloadIfItFits(to, PART, part, new byte[0]));
+                putNamedFieldIfBufferHasSpace(to, CONFIGURATION, farm, truncateDigest(digest)));
+    message.parts().forEach(part -> putNamedFieldIfBufferHasSpace(to, PART, part, new byte[0]));
     byte[] bytes = new byte[to.position()];
     to.flip().get(bytes);
     return bytes;
   }
 
   /** Writes a field with a name and a payload, or nothing if it does not fit. */
-  private static void putFieldWithNameAndPayloadIfItFits(
+  private static void putNamedFieldIfBufferHasSpace(
       ByteBuffer to, int tag, String fieldName, byte[] payload) {
     byte[] name = fieldName.getBytes(StandardCharsets.UTF_8);
     int length = 1 + name.length + payload.length;
@@ -252,7 +249,7 @@ public final class MemberStatusCodec {
             mark =
                 new MemberStatusMessage.StateDigest(
                     body.getLong(), formatDigestAsHex(body.getLong()), body.get() != 0, scopes);
-        case MARKED_SCOPE -> readDigestOfFarmTableOrMap(body, scopes);
+        case MARKED_SCOPE -> readDigestListEntry(body, scopes);
         case SUPPORTED_FORMATS -> {
           while (body.hasRemaining()) {
             reads.add(body.get() & 0xff);
@@ -292,7 +289,7 @@ public final class MemberStatusCodec {
   }
 
   /** Reads the digest of one farm, table or map, and skips it if its record kind is unknown. */
-  private static void readDigestOfFarmTableOrMap(
+  private static void readDigestListEntry(
       ByteBuffer body, SortedMap<Scope, MarkedScopes.Marked> scopes) {
     int code = body.get();
     var marked = new MarkedScopes.Marked(body.getLong(), formatDigestAsHex(body.getLong()));

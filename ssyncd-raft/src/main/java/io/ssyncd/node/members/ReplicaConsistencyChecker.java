@@ -224,7 +224,7 @@ public final class ReplicaConsistencyChecker {
   private void awaitDigestsFromAllMembers(
       long index, long deadlineNanos, CompletableFuture<DigestReport> done) {
     DigestReport report = compareLastReportedDigests(index);
-    if (!DigestComparison.hasReachableMemberYetToReportDigest(report, index)
+    if (!DigestComparison.isAwaitingDigestFromReachableMember(report, index)
         || System.nanoTime() - deadlineNanos >= 0) {
       done.complete(report);
     } else {

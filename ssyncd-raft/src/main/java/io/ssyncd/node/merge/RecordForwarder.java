@@ -139,7 +139,7 @@ final class RecordForwarder {
     if (response != null && RecordForwardingCodec.isSuccessResponse(response)) {
       queue.onAcknowledged(records);
       retry.reset();
-      allowNextBatchUnlessNewerRequestWasSent(respondedRequestNumber);
+      resumeForwardingIfRequestIsLatest(respondedRequestNumber);
       return;
     }
     queue.onForwardingFailed();
@@ -155,11 +155,10 @@ final class RecordForwarder {
     }
     NodeLoop.Timer unused =
         thread.schedule(
-            retry.nextDelay(),
-            () -> allowNextBatchUnlessNewerRequestWasSent(respondedRequestNumber));
+            retry.nextDelay(), () -> resumeForwardingIfRequestIsLatest(respondedRequestNumber));
   }
 
-  private void allowNextBatchUnlessNewerRequestWasSent(long finishedRequestNumber) {
+  private void resumeForwardingIfRequestIsLatest(long finishedRequestNumber) {
     if (finishedRequestNumber == requestNumber) {
       busy = false;
       wake.run();

@@ -103,7 +103,7 @@ final class RecordForwardingQueue implements LocalChangeForwardingSwitch.Forward
    *     the VIP or the VIP's location is unknown
    * @return whether some records are still waiting for the VIP to be detected on this host
    */
-  boolean queueEligibleRecordsAndCheckIfAnyRemain(Duration timeSinceVipLeft) {
+  boolean enqueueRecordsNotAwaitingVip(Duration timeSinceVipLeft) {
     long nowMs = nowMs();
     // Forward xt_recent and nftables records even after the VIP has left this host. Clients with a
     // stale ARP entry still reach this host's NAT rules, so these records belong to real clients.

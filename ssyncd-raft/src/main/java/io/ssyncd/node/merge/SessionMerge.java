@@ -158,7 +158,7 @@ public final class SessionMerge implements StatusPart, TableListener {
     String leader = raft.status().leader();
     boolean waiting = false;
     for (RecordForwarder forwarder : forwarders.values()) {
-      waiting |= forwarder.queue().queueEligibleRecordsAndCheckIfAnyRemain(vipGone);
+      waiting |= forwarder.queue().enqueueRecordsNotAwaitingVip(vipGone);
       if (leader != null) {
         forwarder.sendNextBatchToLeader(leader);
       }
@@ -226,11 +226,11 @@ public final class SessionMerge implements StatusPart, TableListener {
     if (vipMonitor.vipWatch().mayHoldVip()) {
       scheduleForwarding();
     } else if (vipPollScheduled.compareAndSet(false, true)) {
-      threads.vipPoller().execute(this::pollVipLocationAndScheduleForwarding);
+      threads.vipPoller().execute(this::pollVipBeforeForwardingRecords);
     }
   }
 
-  private void pollVipLocationAndScheduleForwarding() {
+  private void pollVipBeforeForwardingRecords() {
     NodeLoop.Timer unused =
         threads
             .vipPoller()
@@ -277,7 +277,7 @@ public final class SessionMerge implements StatusPart, TableListener {
     LeaderFeeds feeds = leading.get();
     return feeds == null
         ? CompletableFuture.completedFuture(false)
-        : feeds.commitForwardedRecordsThenWriteLocally(records);
+        : feeds.commitAndApplyForwardedRecords(records);
   }
 
   @Override

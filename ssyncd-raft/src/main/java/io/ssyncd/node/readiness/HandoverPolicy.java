@@ -137,7 +137,7 @@ public final class HandoverPolicy {
       futile.keySet().retainAll(problems.keySet());
     }
     if (!leads && now - roleNanos >= holdDownNanos) {
-      rememberProblemsThatEasedAfterHandover();
+      detectSuspectedLeadershipSideEffects();
     }
     futile.forEach(
         (subject, its) -> {
@@ -152,7 +152,7 @@ public final class HandoverPolicy {
         });
   }
 
-  private void rememberProblemsThatEasedAfterHandover() {
+  private void detectSuspectedLeadershipSideEffects() {
     atHandover.forEach(
         (subject, before) -> {
           ReadinessProblem now = problems.get(subject);
@@ -238,7 +238,7 @@ public final class HandoverPolicy {
   }
 
   /** Records that a handover starts, and returns the minimum pause before the next handover. */
-  public Duration recordHandoverAndGetPauseBeforeNext() {
+  public Duration startHandoverBackoff() {
     handoverNanos = nowNanos;
     atHandover.putAll(problems);
     return pause.nextDelay();

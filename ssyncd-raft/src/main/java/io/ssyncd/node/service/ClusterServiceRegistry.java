@@ -94,7 +94,7 @@ public final class ClusterServiceRegistry {
    *
    * @param handlerOfOtherRequests handles the requests that belong to no service
    */
-  public ReplicatedLog.Questions createRouterOfPeerRequestsToServices(
+  public ReplicatedLog.Questions createPeerRequestRouter(
       ReplicatedLog.Questions handlerOfOtherRequests) {
     return (from, request) -> {
       ClusterService targetService = request.length == 0 ? null : services.get(request[0] & 0xFF);

@@ -51,7 +51,7 @@ public final class LeaderChangeHistory {
    * @param stateOfMember returns the {@link NodeState} that the named member last reported, or null
    *     if it is unknown
    */
-  public synchronized void recordLeaderAndPromotionProgress(
+  public synchronized void updateFromRaftStatus(
       LogStatus log, Function<String, @Nullable NodeState> stateOfMember) {
     long now = System.nanoTime();
     String currentLeader = log.leader();

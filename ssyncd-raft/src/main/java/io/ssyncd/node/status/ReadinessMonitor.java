@@ -8,7 +8,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.feed.FeedReadiness;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.feed.StandbyProxyMarker;
+import io.ssyncd.node.feed.ProxiesRunOnStandbyFlag;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.ingest.RecordCountLimiter;
 import io.ssyncd.node.leader.PromotionState;
@@ -69,7 +69,7 @@ public final class ReadinessMonitor {
       Supplier<Readiness> vipReadiness,
       BooleanSupplier maintenanceMode,
       BooleanSupplier caughtUp,
-      StandbyProxyMarker marker) {}
+      ProxiesRunOnStandbyFlag marker) {}
 
   public ReadinessMonitor(NodeConfig config, ReadinessSources inputs) {
     this.config = config;
@@ -117,7 +117,7 @@ public final class ReadinessMonitor {
       addReadinessOfFarmsAndKernelTables(subjects, leads, now);
       inputs
           .unrestorableRecords()
-          .readinessByFarmOrRecordKind(inputs.members()::isFarmOrKindReadyOrCatchingUpOnAnyPeer)
+          .readinessByFarmOrRecordKind(inputs.members()::isReadyOrCatchingUpOnAnyPeer)
           .forEach(subjects::putIfAbsent);
       subjects.putAll(inputs.services().readiness());
       addResourceIfNotReady(subjects, MemberReadiness.VIP, inputs.vipReadiness().get());
@@ -181,7 +181,7 @@ public final class ReadinessMonitor {
       Optional<String> other =
           part.getValue()
               ? Optional.empty()
-              : inputs.members().findPeerWithFeatureIfLeaderOrAllPeersHaveIt(part.getKey());
+              : inputs.members().findPeerThatHasExpectedHostFeature(part.getKey());
       if (other.isPresent()) {
         return Readiness.unavailable(
             part.getKey() + " exists on " + other.get() + " but is missing on this member");
@@ -226,7 +226,7 @@ public final class ReadinessMonitor {
             .isPresent();
     long records = 0;
     for (LocalFeed local : inputs.feeds().feedsIncludingThoseThatFailedToOpen()) {
-      records += local.standbyForwardingSwitch().countPendingForwardedRecordsIfOverdue(nowNanos);
+      records += local.standbyForwardingSwitch().overdueForwardingBacklogSize(nowNanos);
     }
     return records == 0 || !leaderMerges
         ? Readiness.READY

@@ -181,7 +181,7 @@ public final class TrackFileUpdater {
         transfers.isHandoverRunningOrAboutToStart() && !vipMonitor.vipWatch().holdsVip();
     now = policy.adjustForReadiness(now, own, rankAmongMembers(own), yielding, view, nanos);
     now =
-        policy.lowerPriorityIfClusterEmptyAndPeerMayServe(
+        policy.lowerPriorityToProtectPeerSessions(
             now, describeWhyPeerMayBeServingClients(), view, nanos);
     if (now.value() == TrackFile.READY) {
       // Lower the track value from READY (100) to DEGRADED (50) if some records could not be
@@ -235,7 +235,7 @@ public final class TrackFileUpdater {
     VipWatch vip = vipMonitor.vipWatch();
     if (baseValue.value() >= TrackFile.DEGRADED) {
       holding = false;
-      if (vipHolderHandover.mustLeaderLeaveVipOnPeerForNow(promotionSnapshot, vip)) {
+      if (vipHolderHandover.mustDelayTakingVipFromPeer(promotionSnapshot, vip)) {
         return new TrackFileValuePolicy.TrackFileValue(
             TrackFile.STANDING_BY,
             "this member was just elected, but does not take the VIP yet because the current VIP"
@@ -282,7 +282,7 @@ public final class TrackFileUpdater {
    * election, whereas {@link #isKeepingVipUntilNextLeaderIsReady} applies only to a former leader
    * that waits for its successor.
    */
-  public boolean mayHoldVipWithEnoughPriorityToKeepIt() {
+  public boolean mightStillBeKeepingVip() {
     return currentValue.value() >= TrackFile.DEGRADED && vipMonitor.vipWatch().mayHoldVip();
   }
 

@@ -169,7 +169,7 @@ public final class TrackFileValuePolicy {
    * @param possiblyServingPeer text that says which member may have such sessions; null if there is
    *     none
    */
-  TrackFileValue lowerPriorityIfClusterEmptyAndPeerMayServe(
+  TrackFileValue lowerPriorityToProtectPeerSessions(
       TrackFileValue baseValue,
       @Nullable String possiblyServingPeer,
       PromotionState.PromotionSnapshot promotionSnapshot,

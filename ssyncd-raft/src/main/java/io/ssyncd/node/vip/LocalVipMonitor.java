@@ -68,7 +68,7 @@ public final class LocalVipMonitor implements AutoCloseable {
    * Polls for the VIP once on the calling thread, and starts reading keepalived's notifications.
    */
   public void start() {
-    boolean unused = vip.refreshVipLocationAndCheckIfChanged();
+    boolean unused = vip.detectVipLocationChange();
     if (fifo != null) {
       fifo.start();
     }
@@ -112,7 +112,7 @@ public final class LocalVipMonitor implements AutoCloseable {
     if (fifo != null) {
       fifo.closeIfFifoWasRemovedOrReplaced();
     }
-    if (vip.refreshVipLocationAndCheckIfChanged()) {
+    if (vip.detectVipLocationChange()) {
       onVipMoved.run();
     }
     if (keepalivedProbe != null) {

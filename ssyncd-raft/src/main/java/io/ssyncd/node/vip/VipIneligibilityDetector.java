@@ -72,10 +72,10 @@ final class VipIneligibilityDetector {
       int trackValue, @Nullable String healthProbeProblem, long nowNanos) {
     String stopped = states.areAllInstancesInStates(VrrpState.STOP) ? NOT_RUNNING : null;
     String known = healthProbeProblem != null ? healthProbeProblem : stopped;
-    boolean blocked = host.updateAndCheckIfTrueForMinDuration(known != null, nowNanos);
+    boolean blocked = host.debounce(known != null, nowNanos);
     boolean unexplained = known == null && trackValue > TrackFile.FORCE_FAULT;
     faulted =
-        fault.updateAndCheckIfTrueForMinDuration(
+        fault.debounce(
             unexplained && states.areAllInstancesInStates(VrrpState.FAULT, VrrpState.STOP),
             nowNanos);
     if (!usesPriority || !states.allInstancesHaveLowestVrrpPriority()) {
@@ -85,7 +85,7 @@ final class VipIneligibilityDetector {
     }
     boolean isLowest =
         lowestSeenNanos != null && nowNanos - lowestSeenNanos < LOW_PRIORITY_RETENTION.toNanos();
-    boolean outranked = lowest.updateAndCheckIfTrueForMinDuration(isLowest, nowNanos);
+    boolean outranked = lowest.debounce(isLowest, nowNanos);
     if (blocked) {
       return known;
     }
@@ -110,7 +110,7 @@ final class VipIneligibilityDetector {
       this.minDuration = minDuration;
     }
 
-    boolean updateAndCheckIfTrueForMinDuration(boolean conditionIsTrue, long nowNanos) {
+    boolean debounce(boolean conditionIsTrue, long nowNanos) {
       long since = sinceNanos == null ? nowNanos : sinceNanos;
       sinceNanos = conditionIsTrue ? since : null;
       return conditionIsTrue && nowNanos - since >= minDuration.toNanos();

@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Tracks whether this host holds a VIP. It checks the network interfaces if the addresses are
  * configured, and otherwise relies on keepalived's notifications. One thread calls {@link
- * #refreshVipLocationAndCheckIfChanged}; any thread may call the other methods.
+ * #detectVipLocationChange}; any thread may call the other methods.
  */
 public final class VipWatch {
   private static final Logger log = LoggerFactory.getLogger(VipWatch.class);
@@ -123,7 +123,7 @@ public final class VipWatch {
    *
    * @return whether the location changed
    */
-  boolean refreshVipLocationAndCheckIfChanged() {
+  boolean detectVipLocationChange() {
     VipPresence before = location;
     if (!addresses.isEmpty()) {
       updateVipLocationFromInterfaces();

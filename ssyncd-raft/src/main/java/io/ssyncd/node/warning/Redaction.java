@@ -19,11 +19,11 @@ public final class Redaction {
    * #stripPrivateText} can remove it. The result must be the last part of its message, because
    * everything after the marker is removed.
    */
-  public static String markAsPossiblyIdentifyingClient(String data) {
+  public static String markAsPrivateText(String data) {
     return MARKER + data.replace('\n', ' ');
   }
 
-  /** Returns one line without the data that {@link #markAsPossiblyIdentifyingClient} marked. */
+  /** Returns one line without the data that {@link #markAsPrivateText} marked. */
   public static String stripPrivateText(String line) {
     int start = line.indexOf(MARKER);
     return start < 0 ? line : line.substring(0, start) + "(left out)";

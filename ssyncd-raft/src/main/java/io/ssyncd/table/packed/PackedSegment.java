@@ -73,7 +73,7 @@ final class PackedSegment {
     return (int) INT.get(segment, SLOTS_AT + recordIndex * SLOT_BYTES);
   }
 
-  private static int recordDistanceFromArrayEnd(byte[] segment, int recordIndex) {
+  private static int offsetFromSegmentEnd(byte[] segment, int recordIndex) {
     return recordIndex < 0
         ? 0
         : (int) INT.get(segment, SLOTS_AT + recordIndex * SLOT_BYTES + Integer.BYTES);
@@ -86,17 +86,17 @@ final class PackedSegment {
   }
 
   static int recordOffset(byte[] segment, int recordIndex) {
-    return segment.length - recordDistanceFromArrayEnd(segment, recordIndex);
+    return segment.length - offsetFromSegmentEnd(segment, recordIndex);
   }
 
   static int recordLength(byte[] segment, int recordIndex) {
-    return recordDistanceFromArrayEnd(segment, recordIndex)
-        - recordDistanceFromArrayEnd(segment, recordIndex - 1);
+    return offsetFromSegmentEnd(segment, recordIndex)
+        - offsetFromSegmentEnd(segment, recordIndex - 1);
   }
 
   /** Returns the total length of the records, excluding the header and the slots. */
   static int usedBytes(byte[] segment) {
-    return recordDistanceFromArrayEnd(segment, recordCount(segment) - 1);
+    return offsetFromSegmentEnd(segment, recordCount(segment) - 1);
   }
 
   /** Returns the index of the record with the given key, or -1 if there is none. */
@@ -162,8 +162,7 @@ final class PackedSegment {
       System.arraycopy(
           segment, first, segment, first - deltaBytes, recordOffset(segment, recordIndex) - first);
       for (int i = recordIndex; i < recordCount(segment); i++) {
-        writeSlot(
-            segment, i, keyHashAt(segment, i), recordDistanceFromArrayEnd(segment, i) + deltaBytes);
+        writeSlot(segment, i, keyHashAt(segment, i), offsetFromSegmentEnd(segment, i) + deltaBytes);
       }
     }
   }

@@ -398,7 +398,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
 
   public void tick() throws TimeoutException {
     new ServerThread(context)
-        .runAndWait(taker::finalizeWrittenSnapshotOrStartNewIfDue, Duration.ofSeconds(10));
+        .runAndWait(taker::finalizeOrStartSnapshotIfDue, Duration.ofSeconds(10));
   }
 
   public void heartbeat(String leader, long term) throws Exception {

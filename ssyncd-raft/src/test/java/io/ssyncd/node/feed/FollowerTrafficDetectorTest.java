@@ -63,7 +63,7 @@ class FollowerTrafficDetectorTest {
     WriteOrder order =
         new WriteOrder(new SessionTable(), Set.of(), false, false, WriteOrder.Fence.NONE);
     CancellableTask<?> write =
-        feed.writer().queueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.OPERATOR);
+        feed.writer().enqueueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.OPERATOR);
     for (int i = 0; i < 20; i++) {
       simulateWindow(true);
       assertThat(traffic.warning()).isNull();

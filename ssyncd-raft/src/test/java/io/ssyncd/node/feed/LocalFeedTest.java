@@ -131,7 +131,7 @@ class LocalFeedTest {
   void failedWriteIsStillRetriedAfterItsWarningIsCleared() {
     feed.health().onWriteFailed(this, "no such file");
     assertThat(warnings()).containsExactly("sink-failed");
-    feed.health().resetToIdleIfCurrentStateIs(SinkState.FAILED);
+    feed.health().resetToIdleIfInState(SinkState.FAILED);
     assertThat(warnings()).isEmpty();
     assertThat(feed.sink().needsWrite()).isTrue();
   }
@@ -139,7 +139,7 @@ class LocalFeedTest {
   private CancellableTask<List<ScopeReport>> write(
       LocalFeed to, WriteOrder.Fence fence, FeedWriter.WriteTrigger purpose) {
     return to.writer()
-        .queueWriteToProxyOrKernel(new WriteOrder(table, Set.of(), false, false, fence), purpose);
+        .enqueueWriteToProxyOrKernel(new WriteOrder(table, Set.of(), false, false, fence), purpose);
   }
 
   private CancellableTask<List<ScopeReport>> write(FeedWriter.WriteTrigger purpose) {

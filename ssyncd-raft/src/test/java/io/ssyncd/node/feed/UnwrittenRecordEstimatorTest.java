@@ -19,7 +19,7 @@ class UnwrittenRecordEstimatorTest {
   }
 
   private void write(long records, long nanos) {
-    backlog.onWriteSucceeded(backlog.markWriteStartedAndCaptureCounters(0), records, nanos);
+    backlog.onWriteSucceeded(backlog.onWriteStarted(0), records, nanos);
     backlog.onWriteEnded();
   }
 
@@ -32,8 +32,7 @@ class UnwrittenRecordEstimatorTest {
 
   @Test
   void backlogIncludesUnwrittenRecordsAndThoseChangedDuringWrite() {
-    UnwrittenRecordEstimator.BacklogAtWriteStart unused =
-        backlog.markWriteStartedAndCaptureCounters(0);
+    UnwrittenRecordEstimator.BacklogAtWriteStart unused = backlog.onWriteStarted(0);
     backlog.addChangedRecordCount(5);
 
     assertThat(backlog.readiness(TOTAL, OptionalLong.of(100), 0).backlog()).isEqualTo(105);
@@ -41,8 +40,7 @@ class UnwrittenRecordEstimatorTest {
 
   @Test
   void memberIsNotReadyIfProxyLosesSessionsDuringWrite() {
-    UnwrittenRecordEstimator.BacklogAtWriteStart write =
-        backlog.markWriteStartedAndCaptureCounters(0);
+    UnwrittenRecordEstimator.BacklogAtWriteStart write = backlog.onWriteStarted(0);
     backlog.markAllRecordsUnwritten();
     backlog.onWriteSucceeded(write, 0, 0);
     backlog.onWriteEnded();
@@ -110,8 +108,7 @@ class UnwrittenRecordEstimatorTest {
 
   @Test
   void writeTimeEstimateExcludesReadBackVerification() {
-    UnwrittenRecordEstimator.BacklogAtWriteStart write =
-        backlog.markWriteStartedAndCaptureCounters(0);
+    UnwrittenRecordEstimator.BacklogAtWriteStart write = backlog.onWriteStarted(0);
     Readiness unused = backlog.readiness(TOTAL, OptionalLong.of(0), 2 * SECOND);
     backlog.onWriteSucceeded(write, 5_000, 10 * SECOND);
 

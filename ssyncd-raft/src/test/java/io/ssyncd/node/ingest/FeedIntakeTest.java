@@ -46,10 +46,10 @@ class FeedIntakeTest {
     assertThat(intake.offer(put("k3", 2))).isTrue();
     assertThat(counters.queueOverflowCount()).isEqualTo(1);
     assertThat(counters.queueDepth()).isEqualTo(8);
-    assertThat(intake.checkAndClearRecoveredFromOverflow()).isFalse();
+    assertThat(intake.clearOverflowFlagIfDrained()).isFalse();
     assertThat(drainOneBatch(intake)).isTrue();
-    assertThat(intake.checkAndClearRecoveredFromOverflow()).isTrue();
-    assertThat(intake.checkAndClearRecoveredFromOverflow()).isFalse();
+    assertThat(intake.clearOverflowFlagIfDrained()).isTrue();
+    assertThat(intake.clearOverflowFlagIfDrained()).isFalse();
     assertThat(intake.offer(put("new", 1))).isTrue();
     assertThat(wakeUps).isEqualTo(10);
   }
@@ -73,9 +73,9 @@ class FeedIntakeTest {
     while (taken < 10_000 && intake.offer(entry(taken, RecentEntry.MAX_STAMPS))) {
       taken++;
     }
-    assertThat(intake.checkAndClearRecoveredFromOverflow()).isFalse();
+    assertThat(intake.clearOverflowFlagIfDrained()).isFalse();
     int batches = 0;
-    while (!intake.checkAndClearRecoveredFromOverflow()) {
+    while (!intake.clearOverflowFlagIfDrained()) {
       assertThat(drainOneBatch(intake)).isTrue();
       batches++;
     }

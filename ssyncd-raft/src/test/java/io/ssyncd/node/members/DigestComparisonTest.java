@@ -48,7 +48,7 @@ class DigestComparisonTest {
         DigestComparison.of(
             List.of(memberDigest("a", 9, A), memberDigest("b", 7, A), memberDigest("c", 7, A)), 8);
     assertThat(report.index()).isEqualTo(9);
-    assertThat(DigestComparison.hasReachableMemberYetToReportDigest(report, 8)).isTrue();
+    assertThat(DigestComparison.isAwaitingDigestFromReachableMember(report, 8)).isTrue();
     assertThat(DigestComparison.of(List.of(memberDigest("b", 7, A)), 8).index()).isZero();
   }
 

@@ -170,7 +170,7 @@ class HandoverPolicyTest {
                             following.get(a), following.get(b)))
                 .orElse(leader);
         if (successor != leader && now >= notBefore[leader]) {
-          notBefore[leader] = now + policy.recordHandoverAndGetPauseBeforeNext().toNanos();
+          notBefore[leader] = now + policy.startHandoverBackoff().toNanos();
           previousLeader = leader;
           handoverNanos = now;
           leader = successor;

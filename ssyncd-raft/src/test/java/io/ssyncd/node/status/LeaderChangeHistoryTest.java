@@ -14,7 +14,7 @@ class LeaderChangeHistoryTest {
   private final LeaderChangeHistory changes = new LeaderChangeHistory(Duration.ofDays(1));
 
   private void observe(@Nullable String leader, long term, @Nullable NodeState state) {
-    changes.recordLeaderAndPromotionProgress(
+    changes.updateFromRaftStatus(
         new LogStatus(Role.FOLLOWER, leader, term, 1, 1, true), name -> state);
   }
 

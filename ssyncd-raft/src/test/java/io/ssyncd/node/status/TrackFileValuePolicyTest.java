@@ -126,16 +126,15 @@ class TrackFileValuePolicyTest {
     PromotionState.PromotionSnapshot verified = view(NodeState.VERIFIED, true, 0, true);
     TrackFileValuePolicy.TrackFileValue ready =
         new TrackFileValuePolicy.TrackFileValue(100, "written");
-    assertThat(policy.lowerPriorityIfClusterEmptyAndPeerMayServe(ready, null, verified, SECOND))
+    assertThat(policy.lowerPriorityToProtectPeerSessions(ready, null, verified, SECOND))
         .isEqualTo(ready);
     assertThat(
             policy
-                .lowerPriorityIfClusterEmptyAndPeerMayServe(ready, "b may serve", verified, SECOND)
+                .lowerPriorityToProtectPeerSessions(ready, "b may serve", verified, SECOND)
                 .value())
         .isEqualTo(-254);
     assertThat(
-            policy.lowerPriorityIfClusterEmptyAndPeerMayServe(
-                ready, "b may serve", verified, 10 * SECOND))
+            policy.lowerPriorityToProtectPeerSessions(ready, "b may serve", verified, 10 * SECOND))
         .isEqualTo(
             new TrackFileValuePolicy.TrackFileValue(
                 0, "the replicated state is still empty, and b may serve"));
@@ -143,8 +142,7 @@ class TrackFileValuePolicyTest {
         new TrackFileValuePolicy.TrackFileValue(50, "no majority");
     assertThat(
             policy
-                .lowerPriorityIfClusterEmptyAndPeerMayServe(
-                    alone, "b may serve", FOLLOWER, 10 * SECOND)
+                .lowerPriorityToProtectPeerSessions(alone, "b may serve", FOLLOWER, 10 * SECOND)
                 .value())
         .isZero();
   }

@@ -139,13 +139,13 @@ class VipTest {
             },
             null);
     assertThat(watch.mayHoldVip()).isFalse();
-    assertThat(watch.refreshVipLocationAndCheckIfChanged()).isTrue();
+    assertThat(watch.detectVipLocationChange()).isTrue();
     broken.set(true);
-    assertThat(watch.refreshVipLocationAndCheckIfChanged()).isFalse();
+    assertThat(watch.detectVipLocationChange()).isFalse();
     assertThat(watch.mayHoldVip()).isTrue();
     assertThat(watch.warning()).isNotNull();
     broken.set(false);
-    assertThat(watch.refreshVipLocationAndCheckIfChanged()).isFalse();
+    assertThat(watch.detectVipLocationChange()).isFalse();
     assertThat(watch.warning()).isNull();
   }
 

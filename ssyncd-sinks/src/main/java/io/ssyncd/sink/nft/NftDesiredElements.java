@@ -161,7 +161,7 @@ final class NftDesiredElements {
       atMs =
           Math.max(
               atMs,
-              recent.get().sourceEntryDeletedInClusterAtMs(entry, cluster).orElse(Long.MIN_VALUE));
+              recent.get().deletionTimeMsOfXtRecentEntry(entry, cluster).orElse(Long.MIN_VALUE));
     }
     return entry.usedMs() < atMs;
   }

@@ -71,7 +71,7 @@ final class NftElementLossDetectionSample {
    * Looks up at most {@code maxLookups} sampled elements in the kernel's map, and returns whether
    * any of them is missing. Each call continues where the previous one stopped.
    */
-  boolean isAnyOfNextElementsMissingFromKernel(NftMaps maps, MapShape map, int maxLookups)
+  boolean probeKernelForMissingElements(NftMaps maps, MapShape map, int maxLookups)
       throws IOException {
     long soonMs = System.currentTimeMillis() + EXPIRY_MARGIN_MS;
     Map<Bytes, Long> next = new LinkedHashMap<>();

@@ -170,7 +170,7 @@ final class NftElementWriter {
                   "every attempt to write the element conflicted with a concurrent change to it"));
     } else {
       List<Element> rest =
-          selectElementsStillToWrite(recordRefusalsAndSelectElementsToRetry(batch, refusals));
+          selectElementsStillToWrite(selectElementsToRetryAfterRefusals(batch, refusals));
       int half = rest.size() / 2;
       writeBatchWithRetries(rest.subList(0, half), attemptNumber + 1);
       writeBatchWithRetries(
@@ -279,7 +279,7 @@ final class NftElementWriter {
     return due;
   }
 
-  private List<Element> recordRefusalsAndSelectElementsToRetry(
+  private List<Element> selectElementsToRetryAfterRefusals(
       List<Element> sent, List<Refusal> refusals) throws IOException {
     List<Element> rest = new ArrayList<>(sent);
     boolean changed = false;

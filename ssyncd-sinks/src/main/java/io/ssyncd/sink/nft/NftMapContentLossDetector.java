@@ -155,8 +155,7 @@ final class NftMapContentLossDetector {
           sample.hasElementsUncheckedSinceRulesetChange(generation)
               ? kernelMaps.find(each.getKey())
               : Optional.empty();
-      if (map.isPresent()
-          && sample.isAnyOfNextElementsMissingFromKernel(kernelMaps, map.get(), limit)) {
+      if (map.isPresent() && sample.probeKernelForMissingElements(kernelMaps, map.get(), limit)) {
         log.info(
             "The nftables map {} has lost elements. They will be written again.", each.getKey());
         samples.remove(each.getKey());

@@ -163,7 +163,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     Readiness result =
         active.isEmpty()
             ? Readiness.READY
-            : checkThatRulesRouteClientsUsingMap(map, active.get(), mapsWithRecords);
+            : checkRoutingRulesForMap(map, active.get(), mapsWithRecords);
     String emptySet = emptyBackendSets.get(map.name());
     if (hasRecords && emptySet != null) {
       result = result.worseOf(Readiness.notReady("the set of backends " + emptySet + " is empty"));
@@ -179,7 +179,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     return names;
   }
 
-  private Readiness checkThatRulesRouteClientsUsingMap(
+  private Readiness checkRoutingRulesForMap(
       MapShape map, NftTableRuleSummary activeRules, Set<String> mapsWithRecords)
       throws IOException {
     String table = tableNameOfMap(map.name());

@@ -103,7 +103,7 @@ public final class NftSink implements SessionSink {
   @Override
   public List<ScopeReport> write(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
-    WriteOrder mapOrder = redirectXtRecentWritesToNftMaps(order);
+    WriteOrder mapOrder = replaceXtRecentTablesWithNftMaps(order);
     if (mapOrder.scopes().isEmpty() && !order.scopes().isEmpty()) {
       return List.of();
     }
@@ -171,7 +171,7 @@ public final class NftSink implements SessionSink {
    * Returns a copy of the write request in which each xt_recent table is replaced by the nftables
    * maps that receive the table's entries.
    */
-  private WriteOrder redirectXtRecentWritesToNftMaps(WriteOrder order) {
+  private WriteOrder replaceXtRecentTablesWithNftMaps(WriteOrder order) {
     Set<Scope> wanted =
         order.scopes().stream()
             .flatMap(scope -> scopes.destinationMapsFor(scope).stream())
@@ -257,7 +257,7 @@ public final class NftSink implements SessionSink {
     NftRecordsToWrite changed =
         order.scopes().isEmpty() || recordsByKey.isEmpty()
             ? NftRecordsToWrite.ofAllRecords(records)
-            : NftRecordsToWrite.ofChangedRecordsOrAllIfCheaper(
+            : NftRecordsToWrite.forIncrementalOrFullWrite(
                 written.lastWrittenRecords(map), recordsByKey);
     NftDesiredElements wanted = new NftDesiredElements(map, order.table(), changed, recent, tally);
     if (recent.isPresent()) {
@@ -318,7 +318,7 @@ public final class NftSink implements SessionSink {
               + " elements do not fit the type of the nftables map "
               + map.name()
               + " and are not written. Example: "
-              + Redaction.markAsPossiblyIdentifyingClient(example));
+              + Redaction.markAsPrivateText(example));
     }
     if (NftWarningChecker.isNearlyFull(map, elementCount)) {
       warnings.warn(
@@ -365,8 +365,7 @@ public final class NftSink implements SessionSink {
       log.info(
           "Some elements could not be written to {}. Example: {}",
           report.scope(),
-          Redaction.markAsPossiblyIdentifyingClient(
-              report.examples().stream().findFirst().orElse("")));
+          Redaction.markAsPrivateText(report.examples().stream().findFirst().orElse("")));
     }
     return report;
   }

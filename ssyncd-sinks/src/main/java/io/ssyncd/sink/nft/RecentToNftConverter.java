@@ -134,7 +134,7 @@ final class RecentToNftConverter {
    * Finds the xt_recent entry from which the nftables element would be converted, and returns when
    * the cluster deleted that entry. Returns empty if no deletion is known.
    */
-  OptionalLong sourceEntryDeletedInClusterAtMs(NftEntry element, TableView replicatedState) {
+  OptionalLong deletionTimeMsOfXtRecentEntry(NftEntry element, TableView replicatedState) {
     String mark = Integer.toHexString(ByteBuffer.wrap(element.data().toArray()).getInt());
     return replicatedState.droppedAtMs(
         new RecentKey(namePrefix + mark + nameSuffix, element.key()));

@@ -195,7 +195,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
           new LegacyBackupFrameWriter(
               new WriteTimingOutputStream(socket.getOutputStream()), stamps, positions, counters);
       while (!closed.get()) {
-        if (fullDumpRequested || positions.hasMissingServiceOrBackendAppeared()) {
+        if (fullDumpRequested || positions.hasAnySessionBecomeTranslatable()) {
           fullDumpRequested = false;
           sendFullDump(frames);
         }

@@ -64,19 +64,19 @@ final class LegacyBackupFrameWriter {
   }
 
   private void sendPut(HttpSession replicatedSession) throws IOException {
-    HttpSession session = indexMapper.toPositionsInLocalPoundConfig(replicatedSession);
+    HttpSession session = indexMapper.translateToLocalPoundPositions(replicatedSession);
     if (session == null) {
       counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
     }
     HttpSession other = indexMapper.findSessionUnderAlternateServiceKey(replicatedSession.key());
     boolean newer = other != null && other.lastAccessMs() > replicatedSession.lastAccessMs();
-    if (newer || !checkSendableAndCountIfNot(PairEncoder.refusal(session))) {
+    if (newer || !acceptOrCountAsUnsendable(PairEncoder.refusal(session))) {
       return;
     }
-    recordIfListenerHasMultipleServices(session.key());
+    detectMultiServicePoundListener(session.key());
     sentScopes.add(session.key().scope());
-    PairEncoder.session(session, flushIfFullAndGetBuffer());
+    PairEncoder.session(session, bufferWithSpaceForOneFrame());
     counters.countSentFrame();
   }
 
@@ -85,7 +85,7 @@ final class LegacyBackupFrameWriter {
    * legacy backup (the old C++ ssyncd) keeps only the service that appeared last, so it loses the
    * other service's sessions.
    */
-  private void recordIfListenerHasMultipleServices(HttpKey key) {
+  private void detectMultiServicePoundListener(HttpKey key) {
     Long before = serviceOf.putIfAbsent(key.farm() + "/" + key.listener(), key.service());
     if (before != null && before != key.service()) {
       counters.recordMultiServicePoundListener();
@@ -93,7 +93,7 @@ final class LegacyBackupFrameWriter {
   }
 
   private void sendPut(RecentEntry entry) throws IOException, InterruptedException {
-    if (!checkSendableAndCountIfNot(PairEncoder.refusal(entry.key()))) {
+    if (!acceptOrCountAsUnsendable(PairEncoder.refusal(entry.key()))) {
       return;
     }
     long[] jiffies;
@@ -104,7 +104,7 @@ final class LegacyBackupFrameWriter {
       return;
     }
     sentScopes.add(entry.key().scope());
-    PairEncoder.entry(entry.key(), entry.ttl(), jiffies, flushIfFullAndGetBuffer());
+    PairEncoder.entry(entry.key(), entry.ttl(), jiffies, bufferWithSpaceForOneFrame());
     counters.countSentFrame();
   }
 
@@ -122,14 +122,14 @@ final class LegacyBackupFrameWriter {
     if (key instanceof HttpKey http) {
       sendDelete(http);
     } else if (key instanceof RecentKey recent
-        && checkSendableAndCountIfNot(PairEncoder.refusal(recent))) {
-      PairEncoder.entryGone(recent, flushIfFullAndGetBuffer());
+        && acceptOrCountAsUnsendable(PairEncoder.refusal(recent))) {
+      PairEncoder.entryGone(recent, bufferWithSpaceForOneFrame());
       counters.countSentFrame();
     }
   }
 
   private void sendDelete(HttpKey replicatedKey) throws IOException {
-    HttpKey key = indexMapper.toPositionsInLocalPoundConfig(replicatedKey);
+    HttpKey key = indexMapper.translateToLocalPoundPositions(replicatedKey);
     if (key == null) {
       counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
@@ -140,8 +140,8 @@ final class LegacyBackupFrameWriter {
       // the service's position in pound.cfg. The record under the other key still exists, so send
       // that record instead of the deletion.
       sendPut(other);
-    } else if (checkSendableAndCountIfNot(PairEncoder.refusal(key))) {
-      PairEncoder.sessionGone(key, flushIfFullAndGetBuffer());
+    } else if (acceptOrCountAsUnsendable(PairEncoder.refusal(key))) {
+      PairEncoder.sessionGone(key, bufferWithSpaceForOneFrame());
       counters.countSentFrame();
     }
   }
@@ -157,20 +157,20 @@ final class LegacyBackupFrameWriter {
   private void sendClearOfFarmOrTable(Scope scope) throws IOException {
     if (sentScopes.remove(scope)) {
       if (scope.kind() == Kind.HTTP) {
-        PairEncoder.farmCleared(scope.name(), flushIfFullAndGetBuffer());
+        PairEncoder.farmCleared(scope.name(), bufferWithSpaceForOneFrame());
       } else {
-        PairEncoder.tableFlushed(scope.name(), flushIfFullAndGetBuffer());
+        PairEncoder.tableFlushed(scope.name(), bufferWithSpaceForOneFrame());
       }
       counters.countSentFrame();
     }
   }
 
-  private boolean checkSendableAndCountIfNot(Optional<String> unsendableReason) {
+  private boolean acceptOrCountAsUnsendable(Optional<String> unsendableReason) {
     unsendableReason.ifPresent(counters::countUnsendableChange);
     return unsendableReason.isEmpty();
   }
 
-  private ByteBuffer flushIfFullAndGetBuffer() throws IOException {
+  private ByteBuffer bufferWithSpaceForOneFrame() throws IOException {
     if (chunk.remaining() < PairEncoder.MAX_FRAME) {
       flush();
     }

@@ -44,16 +44,16 @@ final class StableIdToPoundPositionMapper {
    * Returns the session with its listener, service and backend given as positions in this host's
    * pound.cfg. Returns null if that file lacks the service or backend.
    */
-  @Nullable HttpSession toPositionsInLocalPoundConfig(HttpSession session) {
+  @Nullable HttpSession translateToLocalPoundPositions(HttpSession session) {
     HttpSession mapped =
-        session.key().isLabelled() ? lookUpPositionsInLocalPoundConfig(session) : session;
+        session.key().isLabelled() ? translateSessionWithStableIds(session) : session;
     if (mapped == null) {
       unmappable.put(Backend.of(session), session);
     }
     return mapped;
   }
 
-  private @Nullable HttpSession lookUpPositionsInLocalPoundConfig(HttpSession session) {
+  private @Nullable HttpSession translateSessionWithStableIds(HttpSession session) {
     return (HttpSession) localRecords.here(session).orElse(null);
   }
 
@@ -61,7 +61,7 @@ final class StableIdToPoundPositionMapper {
    * Returns the session key with its listener and service given as positions in this host's
    * pound.cfg. Returns null if that file lacks the service.
    */
-  @Nullable HttpKey toPositionsInLocalPoundConfig(HttpKey key) {
+  @Nullable HttpKey translateToLocalPoundPositions(HttpKey key) {
     return key.isLabelled() ? (HttpKey) localRecords.here(key).orElse(null) : key;
   }
 
@@ -78,15 +78,13 @@ final class StableIdToPoundPositionMapper {
    * be translated. That happens, for example, when Pound starts. Checks at most once per second,
    * and returns false in between.
    */
-  boolean hasMissingServiceOrBackendAppeared() {
+  boolean hasAnySessionBecomeTranslatable() {
     long nanos = System.nanoTime();
     if (unmappable.isEmpty() || nanos - lastCheckNanos < RECHECK_INTERVAL_NANOS) {
       return false;
     }
     lastCheckNanos = nanos;
-    return unmappable
-        .values()
-        .removeIf(session -> lookUpPositionsInLocalPoundConfig(session) != null);
+    return unmappable.values().removeIf(session -> translateSessionWithStableIds(session) != null);
   }
 
   /**

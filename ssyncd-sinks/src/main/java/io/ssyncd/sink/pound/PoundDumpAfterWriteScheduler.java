@@ -76,23 +76,23 @@ final class PoundDumpAfterWriteScheduler {
     lastWriteNanos = now;
     if (pendingConnection == null) {
       firstWriteNanos = now;
-      scheduleNextAttemptToRequestDump();
+      scheduleCheckForDueDump();
     }
     pendingConnection = pound;
   }
 
-  private void scheduleNextAttemptToRequestDump() {
+  private void scheduleCheckForDueDump() {
     CompletableFuture.delayedExecutor(POLL_MS, TimeUnit.MILLISECONDS, link::later)
         .execute(this::requestSessionDumpIfDue);
   }
 
   private void requestSessionDumpIfDue() {
     if (!writeLock.tryLock()) {
-      scheduleNextAttemptToRequestDump();
+      scheduleCheckForDueDump();
       return;
     }
     try {
-      PoundConnection pound = claimDueDumpAndReturnItsConnection();
+      PoundConnection pound = claimConnectionIfDumpIsDue();
       if (pound != null) {
         var unused = pound.request();
       }
@@ -114,7 +114,7 @@ final class PoundDumpAfterWriteScheduler {
    * Returns the connection on which to request a dump now, or null if no dump is needed or it is
    * not due yet.
    */
-  private synchronized @Nullable PoundConnection claimDueDumpAndReturnItsConnection() {
+  private synchronized @Nullable PoundConnection claimConnectionIfDumpIsDue() {
     PoundConnection pound = pendingConnection;
     if (pound == null || pound.isTelling() || !link.isCurrentConnection(pound)) {
       pendingConnection = null;
@@ -124,7 +124,7 @@ final class PoundDumpAfterWriteScheduler {
     boolean due =
         now - lastWriteNanos >= BURST_END_NANOS || now - firstWriteNanos >= FIRST_WAIT_NANOS;
     if (!due || now - notBeforeNanos < 0 || pound.isDumping()) {
-      scheduleNextAttemptToRequestDump();
+      scheduleCheckForDueDump();
       return null;
     }
     pendingConnection = null;

@@ -357,14 +357,14 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   private Readiness checkPoundHealthAndConfiguration(TableView replicatedState) {
-    return monitor.checkReadiness().worseOf(notReadyIfRunningPoundConfigIsUnknown(replicatedState));
+    return monitor.checkReadiness().worseOf(checkPoundConfigIsKnown(replicatedState));
   }
 
   /**
    * Reports this member as not ready if the configuration of its Pound is unknown, because no
    * session can then be written to Pound.
    */
-  private Readiness notReadyIfRunningPoundConfigIsUnknown(TableView replicatedState) {
+  private Readiness checkPoundConfigIsKnown(TableView replicatedState) {
     Optional<Warning> unknown = link.farm().unprepared();
     if (unknown.isPresent()) {
       return Readiness.notReady(

@@ -66,7 +66,7 @@ final class PoundSessionRewriteTracker {
   }
 
   /** Returns whether this standby's Pound has lost enough sessions to delay a failover. */
-  boolean hasLostEnoughSessionsToDelayFailover() {
+  boolean shouldDelayFailoverForLostSessions() {
     return standbyTable != null && count.get() >= FAILOVER_DELAY_THRESHOLD;
   }
 }

@@ -135,7 +135,7 @@ public final class PoundSink implements SessionSink {
    */
   private void applySessionDump(Dump dump) {
     poundSessions
-        .applyDumpAndReturnUnconfirmedWrites(dump)
+        .applyDumpAndFindLostWrites(dump)
         .forEach(lost::queueForRewriteUnlessExpiredOnStandby);
   }
 
@@ -256,7 +256,7 @@ public final class PoundSink implements SessionSink {
         executePlan(plan, pound, description.config(), order, tally);
         done = true;
         if (afterClockStep) {
-          link.timestampConverter().markClockStepsCompensatedByRewrite(clockErrorMs);
+          link.timestampConverter().resetClockStepDetection(clockErrorMs);
         }
       } finally {
         if (!done) {
@@ -470,7 +470,7 @@ public final class PoundSink implements SessionSink {
       throws IOException, InterruptedException {
     Dump after;
     try {
-      after = failIfPoundSendsNoSessionEvents(pound.dumpSessionsAndCheckPoundSendsEvents());
+      after = failIfPoundSendsNoSessionEvents(pound.dumpSessionsWithEventDeliveryCheck());
     } catch (InterruptedException e) {
       int all = sessions.size();
       String progress =
@@ -505,7 +505,7 @@ public final class PoundSink implements SessionSink {
    */
   @Override
   public Set<Scope> emptied() {
-    return isUnwritten() || lost.hasLostEnoughSessionsToDelayFailover() ? Set.of(scope) : Set.of();
+    return isUnwritten() || lost.shouldDelayFailoverForLostSessions() ? Set.of(scope) : Set.of();
   }
 
   @Override

@@ -85,7 +85,7 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
             reason,
             () ->
                 local == null
-                    ? describeSessionWithNoLocalServiceOrBackend(session, key)
+                    ? describeSessionNotMatchingLocalConfig(session, key)
                     : describeSession(local));
       } else if (local != null
           && inPound != null
@@ -151,7 +151,7 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
    * @param key the session's key after translation to positions in this host's pound.cfg, or null
    *     if that file lacks the service
    */
-  private static String describeSessionWithNoLocalServiceOrBackend(
+  private static String describeSessionNotMatchingLocalConfig(
       HttpSession session, @Nullable HttpKey key) {
     return PoundFarm.port(session.key())
         .map(

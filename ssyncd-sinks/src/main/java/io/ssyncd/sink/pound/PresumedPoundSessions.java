@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * The sessions that Pound is believed to hold. The view combines the last session dump, later
  * session events, and the sessions written since the dump, for which Pound sends no events. With
  * this view, most writes need no new dump, whose cost grows with the number of sessions. Only the
- * writing thread uses this class, except for {@link #applyDumpAndReturnUnconfirmedWrites}.
+ * writing thread uses this class, except for {@link #applyDumpAndFindLostWrites}.
  */
 final class PresumedPoundSessions {
   private final Mirror mirror;
@@ -35,7 +35,7 @@ final class PresumedPoundSessions {
    *
    * @return the keys of the written sessions that are missing or outdated in the new dump
    */
-  synchronized List<HttpKey> applyDumpAndReturnUnconfirmedWrites(Dump latestDump) {
+  synchronized List<HttpKey> applyDumpAndFindLostWrites(Dump latestDump) {
     Dump before = dump;
     if (before != null && latestDump.generation() <= before.generation()) {
       return List.of();

@@ -176,7 +176,7 @@ final class UnrestorablePoundSessionDetector {
             used -> newLeader || leaders.isEmpty() || now - used > BACKEND_IN_USE_PERIOD.toNanos());
     if (scanDue.getAndSet(false) || !inputs.equals(scanned) || asFollower.isProblem()) {
       scanned = inputs;
-      setWarningAndReadinessFromRefusedSessions(
+      updateWarningAndReadiness(
           farm == null ? Map.of() : countSessionsPoundWouldRefuse(replicatedState, farm, leaders));
     }
   }
@@ -214,7 +214,7 @@ final class UnrestorablePoundSessionDetector {
     return refused;
   }
 
-  private void setWarningAndReadinessFromRefusedSessions(Map<Reason, Long> refused) {
+  private void updateWarningAndReadiness(Map<Reason, Long> refused) {
     // Set the warning first, so that a thread that sees the new readiness also sees the matching
     // warning.
     warning =
@@ -223,12 +223,11 @@ final class UnrestorablePoundSessionDetector {
             .max(Map.Entry.comparingByValue())
             .map(each -> buildWarning(each.getKey(), each.getValue()))
             .orElse(null);
-    asFollower = notReadyIfPoundWouldRefuseSessions(refused.keySet().stream());
-    asLeader =
-        notReadyIfPoundWouldRefuseSessions(refused.keySet().stream().filter(Reason::isFaultOfHost));
+    asFollower = readinessForRefusalReasons(refused.keySet().stream());
+    asLeader = readinessForRefusalReasons(refused.keySet().stream().filter(Reason::isFaultOfHost));
   }
 
-  private static Readiness notReadyIfPoundWouldRefuseSessions(Stream<Reason> reasons) {
+  private static Readiness readinessForRefusalReasons(Stream<Reason> reasons) {
     return reasons
         .findFirst()
         .map(

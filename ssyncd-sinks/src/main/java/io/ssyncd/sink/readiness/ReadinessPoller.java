@@ -134,8 +134,7 @@ public final class ReadinessPoller implements AutoCloseable {
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
         long before = ProcessorTime.nanos();
         boolean first =
-            finishCheckAndReturnWhetherFirst(
-                runCheckTreatingErrorsAsNotReady(beginCheckAndGetReplicatedState()));
+            storeCheckResult(runCheckTreatingErrorsAsNotReady(beginCheckAndGetReplicatedState()));
         // To limit CPU use, pause longer after a check that used more CPU time. Ignore the CPU time
         // of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
@@ -173,7 +172,7 @@ public final class ReadinessPoller implements AutoCloseable {
   }
 
   /** Stores the result of a check, and returns whether it was the first result. */
-  private synchronized boolean finishCheckAndReturnWhetherFirst(Readiness result) {
+  private synchronized boolean storeCheckResult(Readiness result) {
     boolean first = reported == null;
     if (first || lastWasProblem || !result.isProblem()) {
       reported = result;

@@ -39,8 +39,7 @@ final class PatchedModuleRecentWriter implements RecentEntryWriter {
   }
 
   @Override
-  public int prepareNextBatchAndReturnItsSize(
-      List<RecentEntryToWrite> entries, int from, int maxCount) {
+  public int prepareNextBatch(List<RecentEntryToWrite> entries, int from, int maxCount) {
     buffer.clear();
     lineEndOffsets.clear();
     int next = from;

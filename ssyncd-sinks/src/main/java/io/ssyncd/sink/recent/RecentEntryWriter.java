@@ -14,7 +14,7 @@ interface RecentEntryWriter {
    * @param maxCount the maximum batch size
    * @return the size of the prepared batch, at least one
    */
-  int prepareNextBatchAndReturnItsSize(List<RecentEntryToWrite> entries, int from, int maxCount);
+  int prepareNextBatch(List<RecentEntryToWrite> entries, int from, int maxCount);
 
   /**
    * Writes the prepared batch.

@@ -113,8 +113,7 @@ final class RecentTableWriter {
       while (done < writes.size()) {
         checkNotCancelled(abortCheck);
         int count =
-            writer.prepareNextBatchAndReturnItsSize(
-                writes, done, evictor.evictRowIfNeededAndGetMaxBatchSize(writes, done));
+            writer.prepareNextBatch(writes, done, evictor.makeSpaceForNextBatch(writes, done));
         writer.flush(failed::put);
         done += count;
       }
@@ -203,7 +202,7 @@ final class RecentTableWriter {
         : RecentTableWriteVerifier.verifyRowGainedNewerTimestamp(
             planned.existingRow(),
             row,
-            StockModuleRecentWriter.countAddAddressCommandsToSend(planned, context.policy().hits()),
+            StockModuleRecentWriter.countHitsToAdd(planned, context.policy().hits()),
             tables.clock().width());
   }
 
@@ -231,7 +230,7 @@ final class RecentTableWriter {
      * @return the maximum number of entries in the next batch: 1 while evictions are in progress,
      *     and unlimited afterwards
      */
-    int evictRowIfNeededAndGetMaxBatchSize(List<RecentEntryToWrite> writes, int nextEntryIndex)
+    int makeSpaceForNextBatch(List<RecentEntryToWrite> writes, int nextEntryIndex)
         throws IOException {
       if (nextEviction == plan.rowsToEvict().size()) {
         return Integer.MAX_VALUE;

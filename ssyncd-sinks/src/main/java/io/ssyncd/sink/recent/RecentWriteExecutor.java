@@ -126,7 +126,7 @@ final class RecentWriteExecutor {
   private ScopeReport writeReplicatedEntriesToTable(KernelTable table)
       throws IOException, InterruptedException, FencedException {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table(table.name()));
-    boolean authoritative = revalidateCacheAndCheckIfDeletionsReplicate(table);
+    boolean authoritative = checkIfRowDeletionsAreReplicated(table);
     // Read the replicated entries under the table's lock, so that an entry whose deletion was just
     // replicated is not written back.
     List<RecentEntry> entries = toRecentEntries(order.table().records(Scope.table(table.name())));
@@ -162,7 +162,7 @@ final class RecentWriteExecutor {
             tables.nowMs());
     RecentWritePlan plan = RecentWritePlan.compute(entries, rows, context);
     notes
-        .noteExceededLimitsAndGetTableSizeWarning(entries)
+        .checkEntriesAgainstModuleLimits(entries)
         .ifPresent(text -> warnings.warn(WarningCatalogue.TABLE_LIMIT.code(), table.name(), text));
     notes.addNotesOnWhatIsNotRestored(plan, context);
     addPlannedCountsToReport(plan, table.name(), context.capacity(), tally);
@@ -186,8 +186,7 @@ final class RecentWriteExecutor {
    * <p>If the kernel has re-created the table, this method first discards ssyncd's cache of the
    * table's rows, because the cache describes the old table. A dry run leaves the cache unchanged.
    */
-  private boolean revalidateCacheAndCheckIfDeletionsReplicate(KernelTable table)
-      throws IOException {
+  private boolean checkIfRowDeletionsAreReplicated(KernelTable table) throws IOException {
     if (!order.dryRun() && table.isAnew(tables.files())) {
       table.cleared();
     }
@@ -240,8 +239,7 @@ final class RecentWriteExecutor {
       log.info(
           "Some entries could not be written to {}. Example: {}",
           report.scope(),
-          Redaction.markAsPossiblyIdentifyingClient(
-              report.examples().stream().findFirst().orElse("")));
+          Redaction.markAsPrivateText(report.examples().stream().findFirst().orElse("")));
     }
     return report;
   }

@@ -223,7 +223,7 @@ final class RecentWritePlan {
     for (RecentEntry entry : entries) {
       RecentAddress address = RecentAddress.of(entry.key().address());
       RecentRow row = unknown.remove(address);
-      plan.addEntryAsCandidateForTableSlot(entry, address, row, context, candidates);
+      plan.addSlotCandidateIfEligible(entry, address, row, context, candidates);
     }
     for (RecentRow row : unknown.values()) {
       if (context.untouched().test(row)
@@ -268,7 +268,7 @@ final class RecentWritePlan {
       @Nullable RecentEntry entry,
       RowStatus status) {}
 
-  private void addEntryAsCandidateForTableSlot(
+  private void addSlotCandidateIfEligible(
       RecentEntry entry,
       RecentAddress address,
       @Nullable RecentRow row,
@@ -363,7 +363,7 @@ final class RecentWritePlan {
       if (i < excess) {
         skipOrEvictBecauseTableIsFull(candidate);
       } else {
-        planToKeepOrWriteRow(candidate, context);
+        planActionForCandidateThatFits(candidate, context);
       }
     }
     writes.sort(Comparator.comparingLong(planned -> planned.entry().lastSeenMs()));
@@ -380,7 +380,8 @@ final class RecentWritePlan {
     }
   }
 
-  private void planToKeepOrWriteRow(EntryOrRowCompetingForSpace candidate, PlanContext context) {
+  private void planActionForCandidateThatFits(
+      EntryOrRowCompetingForSpace candidate, PlanContext context) {
     RecentEntry entry = candidate.entry();
     switch (candidate.status()) {
       case EXTRA -> extras.add(candidate.address());

@@ -32,8 +32,7 @@ class StockModuleRecentWriter implements RecentEntryWriter {
   }
 
   @Override
-  public int prepareNextBatchAndReturnItsSize(
-      List<RecentEntryToWrite> entries, int from, int maxCount) {
+  public int prepareNextBatch(List<RecentEntryToWrite> entries, int from, int maxCount) {
     chunk = entries.subList(from, Math.min(entries.size(), from + Math.min(CHUNK_SIZE, maxCount)));
     return chunk.size();
   }
@@ -57,7 +56,7 @@ class StockModuleRecentWriter implements RecentEntryWriter {
   }
 
   void sendAddAddressCommands(RecentEntryToWrite planned) throws IOException {
-    for (int i = countAddAddressCommandsToSend(planned, hits); i > 0; i--) {
+    for (int i = countHitsToAdd(planned, hits); i > 0; i--) {
       sendCommand('+', planned.address());
     }
   }
@@ -72,7 +71,7 @@ class StockModuleRecentWriter implements RecentEntryWriter {
    * (packet). With the policy {@code PRESENCE}, the result is 1. With any other policy, the result
    * is the number of hits that the kernel row lacks, but at least 1.
    */
-  static int countAddAddressCommandsToSend(RecentEntryToWrite planned, TablePolicy.Hits hitPolicy) {
+  static int countHitsToAdd(RecentEntryToWrite planned, TablePolicy.Hits hitPolicy) {
     if (hitPolicy == TablePolicy.Hits.PRESENCE) {
       return 1;
     }

@@ -32,7 +32,7 @@ final class XtRecentLimitationNotes {
    * Adds notes for entries that exceed the module's limits. Returns a warning text if the table is
    * too small for the entries.
    */
-  Optional<String> noteExceededLimitsAndGetTableSizeWarning(List<RecentEntry> entries) {
+  Optional<String> checkEntriesAgainstModuleLimits(List<RecentEntry> entries) {
     OptionalInt stamps = module.stampsPerEntry();
     int capacity = module.room();
     if (stamps.isPresent()) {

@@ -31,7 +31,7 @@ class ReloadedRulesTest extends RealTablesFixture {
         "-c",
         "iptables-legacy-save > $0; iptables-legacy -F; iptables-legacy-restore < $0",
         rules.resolve("saved").toString());
-    await().until(() -> cluster.localRecordRestoreRequestCount() == 1);
+    await().until(() -> cluster.restoreRequestCount() == 1);
     leaderEndpoint.source().stop();
     write(leaderEndpoint, "T");
     leaderEndpoint.source().start(cluster);
@@ -62,7 +62,7 @@ class ReloadedRulesTest extends RealTablesFixture {
     awaitFullPoll();
 
     assertThat(readRows(leader, "T")).hasSize(2);
-    assertThat(cluster.localRecordRestoreRequestCount()).isZero();
+    assertThat(cluster.restoreRequestCount()).isZero();
     assertThat(cluster.acceptedMutations()).allMatch(mutation -> isPutOf(mutation, SECOND));
   }
 
@@ -87,7 +87,7 @@ class ReloadedRulesTest extends RealTablesFixture {
     awaitFullPoll();
 
     assertThat(readRows(leader, "T")).hasSize(1);
-    assertThat(cluster.localRecordRestoreRequestCount()).isZero();
+    assertThat(cluster.restoreRequestCount()).isZero();
     assertThat(leaderEndpoint.source().status().warnings()).isEmpty();
   }
 
@@ -110,7 +110,7 @@ class ReloadedRulesTest extends RealTablesFixture {
                         w -> w.code().equals("table-missing") && w.text().contains("table T ")));
     assertThat(write(leaderEndpoint, "T").reasons()).containsEntry(Reason.TABLE_MISSING, 1L);
     leader.createRecentTable("T", false);
-    await().until(() -> cluster.localRecordRestoreRequestCount() == 1);
+    await().until(() -> cluster.restoreRequestCount() == 1);
     leaderEndpoint.source().stop();
 
     assertThat(write(leaderEndpoint, "T").applied()).isEqualTo(1);
@@ -128,6 +128,6 @@ class ReloadedRulesTest extends RealTablesFixture {
     leader.run("bash", "-c", "echo -" + FIRST + " > " + tablePath(leader, "T"));
     await().until(() -> replicatedEntry("T", FIRST) == null);
     assertThat(replicatedEntry("T", SECOND)).isNotNull();
-    assertThat(cluster.localRecordRestoreRequestCount()).isZero();
+    assertThat(cluster.restoreRequestCount()).isZero();
   }
 }

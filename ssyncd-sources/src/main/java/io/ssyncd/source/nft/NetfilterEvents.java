@@ -79,10 +79,10 @@ public final class NetfilterEvents implements Closeable {
         while (isOpen()) {
           // Deliver the first event immediately. Then sleep briefly and read further events as a
           // batch, because waking this thread for each event costs more CPU than reading the event.
-          boolean more = dispatchEventsAndReturnWhetherAny(opened.awaitEvents());
+          boolean more = dispatchEventsToListener(opened.awaitEvents());
           LockSupport.parkNanos(BATCH_DELAY_NANOS);
           while (more && isOpen()) {
-            more = dispatchEventsAndReturnWhetherAny(opened.pollEvents());
+            more = dispatchEventsToListener(opened.pollEvents());
           }
         }
       } finally {
@@ -115,7 +115,7 @@ public final class NetfilterEvents implements Closeable {
    * @param messages the received events, or null if the kernel dropped events
    * @return whether any event was received or dropped
    */
-  private boolean dispatchEventsAndReturnWhetherAny(@Nullable NetlinkMessages messages) {
+  private boolean dispatchEventsToListener(@Nullable NetlinkMessages messages) {
     if (messages == null) {
       listener.eventsLost();
       return true;

@@ -73,7 +73,7 @@ final class NetlinkMaps implements NftMaps {
         "nftables",
         found -> {
           out.clear().beginMessage(GET_SET, NetlinkRequestBuilder.DUMP, 0, 0).endMessage();
-          return requestDumpAndCheckRulesetUnchanged("nftables", found);
+          return tryReadConsistentDump("nftables", found);
         });
   }
 
@@ -90,7 +90,7 @@ final class NetlinkMaps implements NftMaps {
               out.clear().beginMessage(GET_SET, 0, map.family(), 0);
               out.putString(NftSetDeclaration.TABLE_ATTRIBUTE, map.table());
               out.putString(NftSetDeclaration.NAME_ATTRIBUTE, map.map()).endMessage();
-              boolean unused = sendGetRequestsAndCheckAllFound(name, found);
+              boolean unused = tryLookUpAllRequestedObjects(name, found);
               return true;
             })
         .stream()
@@ -102,7 +102,7 @@ final class NetlinkMaps implements NftMaps {
     long[] id = {0};
     out.clear().beginMessage(GET_GENERATION, 0, 0, 0).endMessage();
     boolean found =
-        sendGetRequestsAndCheckAllFound(
+        tryLookUpAllRequestedObjects(
             "nftables", message -> id[0] = message.attributes().readNumber(GENERATION_ID));
     return found ? OptionalLong.of(id[0]) : OptionalLong.empty();
   }
@@ -112,12 +112,12 @@ final class NetlinkMaps implements NftMaps {
     MapName name = MapName.parse(table + " ").orElseThrow(() -> new NoSuchFileException(table));
     NetlinkRuleParser messages = new NetlinkRuleParser(name.family(), name.table());
     out.clear().beginMessage(GET_TABLE, NetlinkRequestBuilder.DUMP, name.family(), 0).endMessage();
-    requestDumpAndCheckRulesetUnchanged(table, messages::parseTableMessage);
+    tryReadConsistentDump(table, messages::parseTableMessage);
     out.clear().beginMessage(GET_CHAIN, NetlinkRequestBuilder.DUMP, name.family(), 0).endMessage();
-    requestDumpAndCheckRulesetUnchanged(table, messages::parseChainMessage);
+    tryReadConsistentDump(table, messages::parseChainMessage);
     out.clear().beginMessage(GET_RULE, NetlinkRequestBuilder.DUMP, name.family(), 0);
     out.putString(NetlinkRuleParser.TABLE, name.table()).endMessage();
-    requestDumpAndCheckRulesetUnchanged(table, messages::parseRuleMessage);
+    tryReadConsistentDump(table, messages::parseRuleMessage);
     for (String map : messages.mapsWhoseElementsMustBeFetched()) {
       out.clear();
       beginElementMessage(
@@ -125,7 +125,7 @@ final class NetlinkMaps implements NftMaps {
               NetlinkRequestBuilder.DUMP,
               new MapName(name.family(), name.table(), map))
           .endMessage();
-      requestDumpAndCheckRulesetUnchanged(
+      tryReadConsistentDump(
           table + " " + map, message -> messages.parseMapElementsMessage(map, message));
     }
     return Optional.of(messages.summarizeActiveRules());
@@ -165,7 +165,7 @@ final class NetlinkMaps implements NftMaps {
   public void list(MapShape map, Consumer<Element> each) throws IOException {
     out.clear();
     beginElementMessage(GET_ELEMENTS, NetlinkRequestBuilder.DUMP, MapName.of(map)).endMessage();
-    requestDumpAndCheckRulesetUnchanged(
+    tryReadConsistentDump(
         map.name(),
         message ->
             NftElementCodec.readElements(
@@ -185,7 +185,7 @@ final class NetlinkMaps implements NftMaps {
         out.endNested(list).endMessage();
       }
       long nowMs = System.currentTimeMillis();
-      if (!sendGetRequestsAndCheckAllFound(
+      if (!tryLookUpAllRequestedObjects(
               map.name(),
               message -> NftElementCodec.readElements(message.attributes(), nowMs, found::add))
           && find(map.name()).isEmpty()) {
@@ -275,7 +275,7 @@ final class NetlinkMaps implements NftMaps {
   private Map<MapName, Long> readTableHandles() throws IOException {
     Map<MapName, Long> tables = new HashMap<>();
     out.clear().beginMessage(GET_TABLE, NetlinkRequestBuilder.DUMP, 0, 0).endMessage();
-    requestDumpAndCheckRulesetUnchanged(
+    tryReadConsistentDump(
         "nftables",
         message -> {
           String name = message.attributes().readString(TABLE_NAME);
@@ -291,7 +291,7 @@ final class NetlinkMaps implements NftMaps {
    * @param errorContext names what is being read, for error messages
    * @return whether all requested objects exist
    */
-  private boolean sendGetRequestsAndCheckAllFound(
+  private boolean tryLookUpAllRequestedObjects(
       String errorContext, NetlinkSocket.ResponseHandler responseHandler) throws IOException {
     boolean[] all = {true};
     socket.sendAndReceive(
@@ -315,7 +315,7 @@ final class NetlinkMaps implements NftMaps {
    *
    * @return false if the ruleset changed during the dump
    */
-  private boolean requestDumpAndCheckRulesetUnchanged(
+  private boolean tryReadConsistentDump(
       String errorContext, NetlinkSocket.ResponseHandler responseHandler) throws IOException {
     boolean[] consistent = {true};
     socket.sendAndReceive(

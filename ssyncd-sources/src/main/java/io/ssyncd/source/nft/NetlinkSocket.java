@@ -202,13 +202,13 @@ final class NetlinkSocket implements Closeable {
     send(requests.toBuffer());
     ByteBuffer datagram = receive(errorContext);
     try {
-      while (!dispatchResponsesAndCheckIfComplete(
+      while (!dispatchResponsesInDatagram(
           datagram, requests.firstSequenceNumber(), lastSequenceNumber, handler)) {
         datagram = receive(errorContext);
       }
     } catch (RuntimeException e) {
       // Read the rest of the dump, because an unfinished dump keeps the socket busy.
-      while (!dispatchResponsesAndCheckIfComplete(
+      while (!dispatchResponsesInDatagram(
           datagram, requests.firstSequenceNumber(), lastSequenceNumber, message -> {})) {
         datagram = receive(errorContext);
       }
@@ -220,7 +220,7 @@ final class NetlinkSocket implements Closeable {
    * Passes the messages of one datagram to the handler, skipping responses to earlier requests.
    * Returns whether the last response is complete.
    */
-  private static boolean dispatchResponsesAndCheckIfComplete(
+  private static boolean dispatchResponsesInDatagram(
       ByteBuffer datagram, int firstSequenceNumber, int lastSequenceNumber, ResponseHandler handler)
       throws IOException {
     NetlinkMessages messages = new NetlinkMessages(datagram);

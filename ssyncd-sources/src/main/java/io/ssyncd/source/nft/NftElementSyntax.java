@@ -135,6 +135,6 @@ final class NftElementSyntax {
                     "nft printed an element that is not of type "
                         + types
                         + ": "
-                        + Redaction.markAsPossiblyIdentifyingClient(fields.toString())));
+                        + Redaction.markAsPrivateText(fields.toString())));
   }
 }

@@ -43,11 +43,11 @@ final class NftMapScan {
    * @return false if the map was removed or re-created; its missing elements must then not be
    *     replicated as deletions
    */
-  boolean scanAllAndCheckMapStillExists(NftMaps kernelMaps) throws IOException {
+  boolean tryScanAllElements(NftMaps kernelMaps) throws IOException {
     MapShape shape = map.mapShape();
     map.beginScan();
     kernelMaps.list(shape, this::onElement);
-    boolean same = lookUpUnseenAndCheckMapStillExists(kernelMaps, Long.MAX_VALUE);
+    boolean same = tryLookUpElementsNotSeenInScan(kernelMaps, Long.MAX_VALUE);
     if (same) {
       map.endScan();
     }
@@ -60,13 +60,13 @@ final class NftMapScan {
    *
    * @return false if the map was removed or re-created
    */
-  boolean lookUpExpiringAndCheckMapStillExists(NftMaps kernelMaps) throws IOException {
+  boolean tryLookUpExpiringElements(NftMaps kernelMaps) throws IOException {
     map.beginLookupOfExpiringElements();
-    return lookUpUnseenAndCheckMapStillExists(
+    return tryLookUpElementsNotSeenInScan(
         kernelMaps, map.nonDecreasingWallClockMs() + map.estimatedElementLifetimeMs() * 3 / 4);
   }
 
-  private boolean lookUpUnseenAndCheckMapStillExists(NftMaps kernelMaps, long expiringByMs)
+  private boolean tryLookUpElementsNotSeenInScan(NftMaps kernelMaps, long expiringByMs)
       throws IOException {
     MapShape shape = map.mapShape();
     List<Bytes> missing = map.keysNotSeenInThisScan(LOOKUP_BATCH_SIZE, expiringByMs);

@@ -200,12 +200,12 @@ final class NftMapTracker {
       known.setExpiryMs(index, endMs);
     }
     boolean shouldReport;
-    if (isNew && staleCheckScansLeft > 0 && wasAlreadyOutdatedAtFirstScan(element, endMs)) {
-      shouldReport = markOutdatedAndReturnFalse(index);
+    if (isNew && staleCheckScansLeft > 0 && isStaleElementMissedByFirstScan(element, endMs)) {
+      shouldReport = skipReplicationOfOutdatedElement(index);
     } else if (compareWithCluster && !known.hasFlag(index, SEEN | OUTDATED)) {
       shouldReport = shouldReplaceReplicatedRecord(index, element, endMs);
     } else {
-      shouldReport = isNew || updateCacheAndCheckIfReplicationNeeded(index, element, endMs);
+      shouldReport = isNew || updateCacheAndDetectSignificantChange(index, element, endMs);
     }
     known.setFlag(index, SEEN);
     if (shouldReport) {
@@ -222,8 +222,7 @@ final class NftMapTracker {
    * Updates the cached element, and returns whether its data or expiry changed enough to be
    * replicated.
    */
-  private boolean updateCacheAndCheckIfReplicationNeeded(
-      int index, Element element, long expiryMs) {
+  private boolean updateCacheAndDetectSignificantChange(int index, Element element, long expiryMs) {
     if (!known.valueEquals(index, element.data())) {
       known.setValue(index, element.data());
       known.setExpiryMs(index, expiryMs);
@@ -262,12 +261,12 @@ final class NftMapTracker {
       return !beforeFirstScan
           || !(wasDeletedInClusterAfterLastLocalUse(record)
               || wasMapClearedOrPurgedAfterLastUse(record))
-          || markOutdatedAndReturnFalse(index);
+          || skipReplicationOfOutdatedElement(index);
     }
     long replicatedEndMs = expiryMsOf(replicated, local);
     long later = expiryMs - replicatedEndMs;
     if (beforeFirstScan && later < -EXPIRY_TOLERANCE_MS) {
-      return markOutdatedAndReturnFalse(index);
+      return skipReplicationOfOutdatedElement(index);
     }
     known.setLastReplicatedExpiryMs(index, replicatedEndMs);
     return !record.sameTarget(replicated)
@@ -288,7 +287,7 @@ final class NftMapTracker {
    * <p>This check runs only for {@link #STALE_CHECK_SCANS} scans, because it would also reject an
    * element that an operator adds with an old expiry time.
    */
-  private boolean wasAlreadyOutdatedAtFirstScan(Element element, long expiryMs) {
+  private boolean isStaleElementMissedByFirstScan(Element element, long expiryMs) {
     NftEntry local = toNftEntryWithExpiry(element, expiryMs);
     if (local.usedMs() + EXPIRY_TOLERANCE_MS >= firstScanEndMs) {
       return false;
@@ -317,7 +316,7 @@ final class NftMapTracker {
         .orElse(replicatedRecord.usedMs() + localElement.lifeMs());
   }
 
-  private boolean markOutdatedAndReturnFalse(int index) {
+  private boolean skipReplicationOfOutdatedElement(int index) {
     known.setFlag(index, OUTDATED);
     known.setLastReplicatedExpiryMs(index, nonDecreasingWallClockMs());
     return false;

@@ -113,7 +113,7 @@ final class NftPoller implements Runnable {
    * Returns the CPU cost and scan interval of the map that is most expensive to scan. May be called
    * from any thread.
    */
-  PollSchedule.Pace scanCostAndIntervalOfCostliestMap() {
+  PollSchedule.Pace scanStatsOfMostExpensiveMap() {
     return pace;
   }
 
@@ -249,9 +249,7 @@ final class NftPoller implements Runnable {
       long begin = readScanCostClockNanos(from);
       NftMapScan scan = new NftMapScan(map, clock.behindMillis(), () -> stopped);
       boolean same =
-          fullScan
-              ? scan.scanAllAndCheckMapStillExists(from)
-              : scan.lookUpExpiringAndCheckMapStillExists(from);
+          fullScan ? scan.tryScanAllElements(from) : scan.tryLookUpExpiringElements(from);
       long cost = readScanCostClockNanos(from) - begin;
       long now = System.nanoTime();
       map.scheduleExpiryCheck(now, cost);

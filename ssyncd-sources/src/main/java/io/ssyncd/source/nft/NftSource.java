@@ -198,7 +198,7 @@ public final class NftSource implements SessionSource {
   public List<Figure> figures() {
     NftPoller current = poller;
     PollSchedule.Pace pace =
-        current == null ? PollSchedule.Pace.NONE : current.scanCostAndIntervalOfCostliestMap();
+        current == null ? PollSchedule.Pace.NONE : current.scanStatsOfMostExpensiveMap();
     return List.of(
         Figure.counter(
             "nft_new_flows", "Number of new flows that conntrack reported.", newFlows.get()),

@@ -74,7 +74,7 @@ final class ImportedRecordKeyTracker {
    * Returns how many imported keys the legacy master has not sent again since the connection with
    * the given sequence number began. Each reconnect increments that number.
    */
-  long countKeysNotResentSinceConnection(int connectionNumber) {
+  long countKeysLastSentBeforeConnection(int connectionNumber) {
     return lastConnectionByKey.values().stream().filter(last -> last < connectionNumber).count();
   }
 

@@ -132,7 +132,7 @@ final class LegacyFrameImporter {
     cancelDeletion(key);
     HttpSession session = sessions.sessionToReplicateOrNull(frame, isLiveUpdate);
     if (session == null) {
-      addUnchangedRecordToImportedKeys(key);
+      markUnchangedRecordAsImported(key);
       return;
     }
     submitMutationBlocking(PoundSessionImporter.toPutMutation(session));
@@ -160,7 +160,7 @@ final class LegacyFrameImporter {
       submitMutationBlocking(new Mutation.Put(entry));
       countRecordAsAddedOrUpdated(key);
     } else {
-      addUnchangedRecordToImportedKeys(key);
+      markUnchangedRecordAsImported(key);
     }
   }
 
@@ -182,7 +182,7 @@ final class LegacyFrameImporter {
    * Tracks a record as imported when the legacy master's frame caused no change in the cluster.
    * Does nothing if the key is neither tracked already nor in the replicated state.
    */
-  private void addUnchangedRecordToImportedKeys(SessionKey key) {
+  private void markUnchangedRecordAsImported(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicatedRecord(key) != null) {
       boolean unused = importedKeys.add(key, connection);
     }
@@ -223,7 +223,7 @@ final class LegacyFrameImporter {
    * Returns whether the cluster's copy of the record has a later last-use time than the copy that
    * the legacy master deleted.
    */
-  private boolean wasUsedInClusterLaterThanOnMaster(SessionKey key) {
+  private boolean isReplicatedCopyNewerThanDeletedCopy(SessionKey key) {
     SessionRecord replicated = keyMapper.findReplicatedRecord(key);
     return replicated != null
         && earliestPossibleLastUseMs(replicated)
@@ -261,7 +261,7 @@ final class LegacyFrameImporter {
       }
       if (waiting > 1 && importedKeys.count(part) <= waiting) {
         countersFor(key).kept += pendingDeletions.discardAllInServiceOrTable(part);
-      } else if (wasUsedInClusterLaterThanOnMaster(key)) {
+      } else if (isReplicatedCopyNewerThanDeletedCopy(key)) {
         pendingDeletions.removeAppliedOrRejectedDeletion(key);
         countersFor(key).kept++;
       } else {
@@ -282,7 +282,7 @@ final class LegacyFrameImporter {
    */
   void replicatePendingXtRecentEntries() throws ImportOverException {
     for (RecentKey key : entries.keysAwaitingTimestampConversion()) {
-      replicateEntryOrTrackAsUnchanged(key, entries.deferredEntryToReplicateOrNull(key));
+      replicateEntryOrTrackAsUnchanged(key, entries.convertDeferredEntryIfChanged(key));
     }
     for (RecentEntry entry : entries.recomputeTimestampsAndListChangedEntries()) {
       submitMutationBlocking(new Mutation.Put(entry));
@@ -318,7 +318,7 @@ final class LegacyFrameImporter {
     return new ImportReport.Time(
         jiffies.jiffiesPerSecond(),
         jiffies.measuredJiffiesPerSecond(),
-        jiffies.hasTimestampFromLiveUpdate(),
+        jiffies.hasReceivedTimestampOutsideDump(),
         sessions.estimatedLegacyMasterClockLagMs());
   }
 

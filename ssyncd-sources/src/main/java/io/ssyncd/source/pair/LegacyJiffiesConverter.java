@@ -143,12 +143,12 @@ final class LegacyJiffiesConverter {
     overallEstimate.addSample(zero, jiffies);
     connectionEstimate.addSample(zero, jiffies);
     if (isLiveUpdate) {
-      updateFirstAndLatestLiveTimestamps(jiffies, nowMs, monotonicMs);
+      recordTimestampFromLiveUpdate(jiffies, nowMs, monotonicMs);
       liveEstimate.addSample(zero, jiffies);
     }
   }
 
-  private void updateFirstAndLatestLiveTimestamps(long jiffies, long nowMs, long monotonicMs) {
+  private void recordTimestampFromLiveUpdate(long jiffies, long nowMs, long monotonicMs) {
     liveUpdateOnConnection = true;
     if (firstLiveMs < 0) {
       firstLiveMs = nowMs;
@@ -196,7 +196,8 @@ final class LegacyJiffiesConverter {
   /** Returns the estimated wall-clock time at which the master's jiffies counter was zero. */
   private long estimateJiffiesOriginMs() {
     boolean contradicted =
-        hasTimestampFromLiveUpdate() && liveEstimate.zeroMs - overallEstimate.zeroMs > SLACK_MS;
+        hasReceivedTimestampOutsideDump()
+            && liveEstimate.zeroMs - overallEstimate.zeroMs > SLACK_MS;
     return contradicted ? liveEstimate.zeroMs : overallEstimate.zeroMs;
   }
 
@@ -205,7 +206,7 @@ final class LegacyJiffiesConverter {
    * its dump. Such a timestamp is fresh, so the conversion from jiffies to wall-clock time is then
    * accurate to 2 s.
    */
-  boolean hasTimestampFromLiveUpdate() {
+  boolean hasReceivedTimestampOutsideDump() {
     return firstLiveMs >= 0;
   }
 

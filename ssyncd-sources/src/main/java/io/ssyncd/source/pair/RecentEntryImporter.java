@@ -134,7 +134,7 @@ final class RecentEntryImporter {
    * wall-clock time. The entry must have been stored by {@link #tryDeferTimestampConversion}.
    * Returns null if the entry is unknown, unchanged or older than the replicated entry.
    */
-  @Nullable RecentEntry deferredEntryToReplicateOrNull(RecentKey key) {
+  @Nullable RecentEntry convertDeferredEntryIfChanged(RecentKey key) {
     EntryWithJiffiesTimestamps row = rawEntries.get(key);
     return row == null ? null : toWallClockEntryIfChanged(key, row);
   }

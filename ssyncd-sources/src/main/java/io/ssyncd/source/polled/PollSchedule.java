@@ -115,7 +115,7 @@ public final class PollSchedule {
   }
 
   private long maxDelayForBatchingScansNanos(TableScanState tableState) {
-    long eighth = (long) scanIntervalIfOnlyTableNanos(tableState) / 8;
+    long eighth = (long) scanIntervalIgnoringOtherTablesNanos(tableState) / 8;
     return Math.max(SHORTEST_NANOS, Math.min(LONGEST_SLACK_NANOS, eighth));
   }
 
@@ -245,14 +245,15 @@ public final class PollSchedule {
   private long scanIntervalNanos(TableScanState tableState) {
     double share = 0;
     for (TableScanState each : tables.values()) {
-      share += each.scanCostNanos() / scanIntervalIfOnlyTableNanos(each);
+      share += each.scanCostNanos() / scanIntervalIgnoringOtherTablesNanos(each);
     }
-    long pause = (long) (scanIntervalIfOnlyTableNanos(tableState) * Math.max(1, share / maxShare));
+    long pause =
+        (long) (scanIntervalIgnoringOtherTablesNanos(tableState) * Math.max(1, share / maxShare));
     long warmUp = Math.max(WARM_UP_NANOS, (long) (tableState.scanCostNanos() / WARM_UP_SHARE));
     return tableState.scans < LOOKS_WEIGHED ? Math.min(pause, warmUp) : pause;
   }
 
-  private double scanIntervalIfOnlyTableNanos(TableScanState tableState) {
+  private double scanIntervalIgnoringOtherTablesNanos(TableScanState tableState) {
     long wanted =
         tableState.unchangedScans < QUIET_SCANS
             ? Math.max(SHORTEST_NANOS, intervalNanos / ACTIVE_SPEEDUP)

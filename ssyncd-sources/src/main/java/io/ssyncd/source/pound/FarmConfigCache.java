@@ -37,7 +37,7 @@ final class FarmConfigCache {
       try (var lines = Files.newBufferedReader(file, StandardCharsets.ISO_8859_1)) {
         first = lines.readLine();
       }
-      return buildHeaderIdentifyingProcess(poundParentProcess).equals(first)
+      return cacheFileHeaderFor(poundParentProcess).equals(first)
           ? Optional.of(PoundFarm.read(file, farm))
           : Optional.empty();
     } catch (NoSuchFileException e) {
@@ -56,7 +56,7 @@ final class FarmConfigCache {
   void save(PeerProcess poundParentProcess, PoundFarm loadedConfig) {
     try {
       String text =
-          buildHeaderIdentifyingProcess(poundParentProcess)
+          cacheFileHeaderFor(poundParentProcess)
               + "\n"
               + loadedConfig.configLinesAffectingSessions();
       writePrivateFile(cacheFilePath(), text.getBytes(StandardCharsets.ISO_8859_1));
@@ -86,8 +86,7 @@ final class FarmConfigCache {
     return directory.resolve(farm + ".cfg");
   }
 
-  private static String buildHeaderIdentifyingProcess(PeerProcess poundParentProcess)
-      throws IOException {
+  private static String cacheFileHeaderFor(PeerProcess poundParentProcess) throws IOException {
     String boot = Files.readString(BOOT_ID_FILE, StandardCharsets.US_ASCII).strip();
     return "# " + boot + " " + poundParentProcess.pid() + " " + poundParentProcess.startTicks();
   }

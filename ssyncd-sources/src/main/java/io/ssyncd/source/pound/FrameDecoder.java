@@ -109,7 +109,7 @@ public final class FrameDecoder {
     while (in.hasRemaining()) {
       stream.position(in.position());
       if (partialFrame.hasRemaining()) {
-        appendToPartialFrameAndEmitIfComplete(stream, in, out);
+        continueDecodingPartialFrame(stream, in, out);
         continue;
       }
       int length = parseFrameAndReturnLength(stream);
@@ -124,8 +124,8 @@ public final class FrameDecoder {
   }
 
   /** Appends input to the buffered partial frame, and emits the frame if it is now complete. */
-  private void appendToPartialFrameAndEmitIfComplete(
-      ByteBuffer stream, ByteBuffer in, Consumer<Frame> out) throws MalformedFrameException {
+  private void continueDecodingPartialFrame(ByteBuffer stream, ByteBuffer in, Consumer<Frame> out)
+      throws MalformedFrameException {
     int before = partialFrame.limit();
     int more = Math.min(in.remaining(), partialBytes.length - before);
     stream.get(stream.position(), partialBytes, before, more);

@@ -84,7 +84,7 @@ public final class Mirrored {
    * Mirror} does not store that version, so it is available only while a {@link PoundLinkListener}
    * handles the event.
    */
-  @Nullable HttpSession versionReplacedByLastPoundEvent() {
+  @Nullable HttpSession sessionBeforeLastPoundEvent() {
     return previous;
   }
 

@@ -36,7 +36,7 @@ final class OutdatedSessionKeyUpdater {
       PoundFarm farm, TableView table, List<SessionRecord> records, SessionMoveCallback mover) {
     for (SessionRecord record : records) {
       HttpSession session = (HttpSession) record;
-      if (farm.hasCurrentOrUnknownStableServiceId(session.key())) {
+      if (farm.canKeepSessionKeyUnchanged(session.key())) {
         continue;
       }
       HttpSession placed = farm.place(session).session();

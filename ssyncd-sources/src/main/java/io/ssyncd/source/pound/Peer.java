@@ -33,8 +33,7 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
    *     unreadable, and the file's modification time is used instead.
    * @throws LinkException if the process runs as an untrusted user or has exited
    */
-  static Peer identifyPoundProcess(
-      PoundSocket socket, Path socketPath, PoundProcessOwnerTrustCheck userCheck)
+  static Peer identifyPoundProcess(PoundSocket socket, Path socketPath, TrustedPoundUsers userCheck)
       throws IOException {
     Credentials credentials = socket.peerCredentials();
     int uid = credentials.getUid();

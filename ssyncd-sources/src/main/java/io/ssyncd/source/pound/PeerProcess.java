@@ -67,7 +67,7 @@ public record PeerProcess(long pid, long startTicks) {
    *     has exited
    */
   Optional<Long> estimateWhenPoundReadConfigMs() {
-    List<ProcStatEntry> line = forkChainFromPoundParentToThisProcess();
+    List<ProcStatEntry> line = listPoundAncestorsAndSelf();
     if (line.isEmpty()) {
       return Optional.empty();
     }
@@ -108,7 +108,7 @@ public record PeerProcess(long pid, long startTicks) {
    * @return empty if this process has exited
    */
   Optional<PeerProcess> findPoundParentProcess() {
-    return forkChainFromPoundParentToThisProcess().stream()
+    return listPoundAncestorsAndSelf().stream()
         .findFirst()
         .map(stat -> new PeerProcess(stat.pid(), stat.startTicks()));
   }
@@ -118,7 +118,7 @@ public record PeerProcess(long pid, long startTicks) {
    * The first element is normally Pound's monitor (parent) process. Returns an empty list if this
    * process has exited.
    */
-  private List<ProcStatEntry> forkChainFromPoundParentToThisProcess() {
+  private List<ProcStatEntry> listPoundAncestorsAndSelf() {
     Deque<ProcStatEntry> line = new ArrayDeque<>();
     ProcStatEntry.readForPid(pid)
         .filter(stat -> stat.startTicks() == startTicks)

@@ -153,7 +153,7 @@ public final class PoundConnection {
       DumpEndDetector activeDump = dump;
       int ready =
           socket
-              .bufferProbeForReaderThread()
+              .queueInspectorForReaderThread()
               .awaitReadable(activeDump == null ? IDLE_WAIT_MS : DUMP_WAIT_MS);
       int bytes = 0;
       if (ready != 0) {
@@ -172,7 +172,7 @@ public final class PoundConnection {
         return;
       }
       if (sender.hasPoundStoppedReading()
-          && socket.bufferProbeForReaderThread().sendQueueBytes().orElse(0) == 0) {
+          && socket.queueInspectorForReaderThread().sendQueueBytes().orElse(0) == 0) {
         sender.markPoundAsReadingAgain();
       }
     }
@@ -188,13 +188,13 @@ public final class PoundConnection {
     lastDump = done;
     dump = null;
     activeDump.dumpCompletionFuture().complete(done);
-    return onDump.processDumpAndReturnWhetherToStayConnected(done);
+    return onDump.onDumpComplete(done);
   }
 
   /** A callback that the reader thread invokes after each completed dump. */
   interface DumpHandler {
     /** Handles a completed dump. Returns false to close the connection. */
-    boolean processDumpAndReturnWhetherToStayConnected(Dump dump);
+    boolean onDumpComplete(Dump dump);
   }
 
   private final class ConnectionDumpSocket implements DumpEndDetector.DumpSocket {
@@ -202,7 +202,7 @@ public final class PoundConnection {
 
     @Override
     public OptionalInt sendQueueBytes() {
-      OptionalInt now = socket.bufferProbeForReaderThread().sendQueueBytes();
+      OptionalInt now = socket.queueInspectorForReaderThread().sendQueueBytes();
       if (now.orElse(Integer.MAX_VALUE) < lastUnsent) {
         progressNanos = System.nanoTime();
       }
@@ -212,12 +212,13 @@ public final class PoundConnection {
 
     @Override
     public OptionalInt receiveQueueBytes() {
-      return socket.bufferProbeForReaderThread().receiveQueueBytes();
+      return socket.queueInspectorForReaderThread().receiveQueueBytes();
     }
 
     @Override
     public boolean isPeerClosed() {
-      return (socket.bufferProbeForReaderThread().awaitReadable(0) & SocketQueueInspector.HUNG_UP)
+      return (socket.queueInspectorForReaderThread().awaitReadable(0)
+              & SocketQueueInspector.HUNG_UP)
           != 0;
     }
 
@@ -283,7 +284,7 @@ public final class PoundConnection {
    * session to Pound, to test whether Pound still sends session events. The returned dump includes
    * the result of that test.
    */
-  public Dump dumpSessionsAndCheckPoundSendsEvents() throws IOException, InterruptedException {
+  public Dump dumpSessionsWithEventDeliveryCheck() throws IOException, InterruptedException {
     return dump(/* prove= */ true);
   }
 

@@ -32,13 +32,12 @@ final class PoundDeletionPolicy {
   /**
    * Handles Pound's deletion of a session. The caller must already have removed the session from
    * the local copy of Pound's sessions ({@link Mirror}). Call {@link
-   * #discardDeletionsIfServiceLostAllSessions} after each batch of deletions.
+   * #cancelPendingDeletionsIfServiceEmptied} after each batch of deletions.
    *
    * @param lastReportedSession the session as Pound last reported it, or null if unknown
    * @return whether to replicate the deletion now
    */
-  boolean queueDeletionAndReturnWhetherToPublishNow(
-      HttpKey key, @Nullable HttpSession lastReportedSession) {
+  boolean onSessionDeletedByPound(HttpKey key, @Nullable HttpSession lastReportedSession) {
     HostClock clock = link.config().clock();
     boolean expired =
         lastReportedSession != null && link.farm().isExpired(lastReportedSession, clock);
@@ -72,7 +71,7 @@ final class PoundDeletionPolicy {
    * service's sessions. Such a mass deletion probably means that this balancer cannot reach the
    * backends, so the cluster keeps the sessions.
    */
-  void discardDeletionsIfServiceLostAllSessions(HttpKey key) {
+  void cancelPendingDeletionsIfServiceEmptied(HttpKey key) {
     Mirror.ServiceId service = Mirror.ServiceId.of(key);
     if (pendingDeletions.unsubmittedDeletionCount(service) > 0
         && hasServiceLostAllSessionsAtOnce(key, service)) {

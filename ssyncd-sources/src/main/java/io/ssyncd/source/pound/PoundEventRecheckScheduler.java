@@ -25,8 +25,7 @@ final class PoundEventRecheckScheduler {
    *
    * @return the number of consecutive failed checks of this process
    */
-  synchronized int recordNoEventsAndCountConsecutiveFailures(
-      PeerProcess checkedProcess, long nowNanos) {
+  synchronized int recordFailedSessionEventCheck(PeerProcess checkedProcess, long nowNanos) {
     consecutiveFailures = checkedProcess.equals(process) ? consecutiveFailures + 1 : 1;
     process = checkedProcess;
     if (consecutiveFailures == 1) {

@@ -152,7 +152,7 @@ public final class PoundFarm {
    * @param portAsStableId a listener's stable ID, which is {@link HttpKey#FIRST_LABEL} plus the
    *     port
    */
-  boolean hasExactlyOneListenerOnPort(long portAsStableId) {
+  boolean isListenerPortUnique(long portAsStableId) {
     return IntStream.range(0, config.listeners().size())
             .filter(listener -> listenerStableId(listener) == portAsStableId)
             .count()
@@ -339,7 +339,7 @@ public final class PoundFarm {
    * its service's current stable ID, or a stable ID that matches no service. Returns false if the
    * key identifies its service by a position in pound.cfg, or by an outdated stable ID.
    */
-  boolean hasCurrentOrUnknownStableServiceId(HttpKey key) {
+  boolean canKeepSessionKeyUnchanged(HttpKey key) {
     if (!key.isLabelled()) {
       return false;
     }

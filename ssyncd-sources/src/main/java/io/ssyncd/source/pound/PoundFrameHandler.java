@@ -74,7 +74,7 @@ final class PoundFrameHandler {
   }
 
   /** Returns the number of session additions and updates that Pound reported outside dumps. */
-  long liveSessionAddOrUpdateCount() {
+  long sessionAddOrUpdateEventCount() {
     return traffic.get();
   }
 
@@ -162,7 +162,7 @@ final class PoundFrameHandler {
     if (!CanarySession.isCanarySessionKey(key)) {
       Mirrored reported = mirror.remove(key);
       listener.onSessionDeleted(key, reported);
-      notifyDumpScheduleOfDeletionOrExpiry(
+      recordSessionRemovalForDumpSchedule(
           reported == null ? null : reported.session(), sent.remove(key));
       notifySessionDeleted(key);
     }
@@ -179,7 +179,7 @@ final class PoundFrameHandler {
    * @param reportedByPound the session as Pound last reported it, or null
    * @param writtenToPound the session as ssyncd last wrote it to Pound, or null
    */
-  private void notifyDumpScheduleOfDeletionOrExpiry(
+  private void recordSessionRemovalForDumpSchedule(
       @Nullable HttpSession reportedByPound, @Nullable HttpSession writtenToPound) {
     if (isUnexpired(reportedByPound) || isUnexpired(writtenToPound)) {
       readBack.onSessionDeletedBeforeExpiry();

@@ -35,7 +35,7 @@ final class PoundFrameSender {
     this.config = config;
     this.socket = socket;
     this.atomicWriteBytes = socket.maxAtomicWriteBytes();
-    this.queue = socket.newBufferProbeForSenderThread();
+    this.queue = socket.newQueueInspectorForSenderThread();
   }
 
   /** Returns the largest write that the kernel does not split. */

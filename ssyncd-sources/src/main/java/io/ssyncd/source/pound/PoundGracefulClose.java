@@ -51,7 +51,7 @@ final class PoundGracefulClose {
    */
   void close(PoundSocket socketToClose, boolean frameTruncated) {
     try (socketToClose) {
-      if ((socketToClose.bufferProbeForReaderThread().awaitReadable(0)
+      if ((socketToClose.queueInspectorForReaderThread().awaitReadable(0)
               & SocketQueueInspector.HUNG_UP)
           != 0) {
         return;
@@ -62,7 +62,7 @@ final class PoundGracefulClose {
       }
       try (PoundSocket second = PoundSocket.connect(path)) {
         if (second.peerCredentials().getPid() == peer.process().pid()) {
-          stopPoundEventsUsingSecondConnection(socketToClose, second);
+          stopAndDrainSessionEvents(socketToClose, second);
           halfCloseAndAwaitEof(socketToClose);
           halfCloseAndAwaitEof(second);
           return;
@@ -77,7 +77,7 @@ final class PoundGracefulClose {
     }
   }
 
-  private void stopPoundEventsUsingSecondConnection(
+  private void stopAndDrainSessionEvents(
       PoundSocket connectionToClose, PoundSocket secondConnection) throws IOException {
     ByteBuffer marker = ByteBuffer.allocateDirect(FrameEncoder.MAX_FRAME);
     FrameEncoder.marker(config.farm(), marker);
@@ -95,7 +95,7 @@ final class PoundGracefulClose {
       if (bytesOnFirst < 0 || bytesOnSecond < 0) {
         return; // Pound has closed the connection or exited.
       }
-      OptionalInt unsent = secondConnection.bufferProbeForReaderThread().sendQueueBytes();
+      OptionalInt unsent = secondConnection.queueInspectorForReaderThread().sendQueueBytes();
       long now = System.nanoTime();
       if (bytesOnFirst + bytesOnSecond > 0 || (unsent.isPresent() && unsent.getAsInt() != 0)) {
         quietSince = 0;
@@ -126,7 +126,7 @@ final class PoundGracefulClose {
    * stream.
    */
   private int discardInputAndReturnByteCount(PoundSocket socket, int waitMs) throws IOException {
-    if (socket.bufferProbeForReaderThread().awaitReadable(waitMs) == 0) {
+    if (socket.queueInspectorForReaderThread().awaitReadable(waitMs) == 0) {
       return 0;
     }
     scratch.clear();

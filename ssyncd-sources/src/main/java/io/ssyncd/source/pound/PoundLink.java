@@ -35,7 +35,7 @@ public final class PoundLink implements AutoCloseable {
   private final PoundLinkConfig config;
   private final FarmFile farm;
   private final Executor executor;
-  private final PoundProcessOwnerTrustCheck userCheck;
+  private final TrustedPoundUsers userCheck;
   private final Mirror mirror;
   private final SessionsWrittenSinceDump sent;
   private final PoundTimestampConverter time;
@@ -63,7 +63,7 @@ public final class PoundLink implements AutoCloseable {
     this.farm = farm;
     this.executor = executor;
     this.path = config.socket();
-    this.userCheck = new PoundProcessOwnerTrustCheck(config.user(), farm);
+    this.userCheck = new TrustedPoundUsers(config.user(), farm);
     this.health = new PoundLinkHealth(config);
     this.eventStreamCheck = new PoundEventRecheckScheduler(config.deafCheck());
     this.mirror = new Mirror(config.farm(), config.maxSessions());
@@ -141,7 +141,7 @@ public final class PoundLink implements AutoCloseable {
 
   /** Returns the number of session additions and updates that Pound reported outside dumps. */
   long sessionAddOrUpdateEventCount() {
-    return frames.liveSessionAddOrUpdateCount();
+    return frames.sessionAddOrUpdateEventCount();
   }
 
   /**
@@ -212,7 +212,7 @@ public final class PoundLink implements AutoCloseable {
     }
     if (deafPause(now).isZero()) {
       try {
-        Dump unused = now.dumpSessionsAndCheckPoundSendsEvents();
+        Dump unused = now.dumpSessionsWithEventDeliveryCheck();
       } catch (IOException e) {
         log.debug(
             "Farm {}: cannot check whether Pound has resumed sending session events.",
@@ -277,7 +277,7 @@ public final class PoundLink implements AutoCloseable {
         // socket's path and expected owner.
         farm.refresh();
         path = config.socket(farm.farmNameAsPoundSpellsIt());
-        completedDump = runConnectionAndReturnWhetherItWasHealthy(PoundSocket.connect(path));
+        completedDump = readFromPoundUntilDisconnected(PoundSocket.connect(path));
       } catch (LinkException e) {
         health.onConnectionFailure(e.warning());
       } catch (IOException e) {
@@ -306,13 +306,13 @@ public final class PoundLink implements AutoCloseable {
    * Reads from one connection until it ends. Returns whether a dump completed and no protocol error
    * occurred.
    */
-  private boolean runConnectionAndReturnWhetherItWasHealthy(PoundSocket socket) throws IOException {
+  private boolean readFromPoundUntilDisconnected(PoundSocket socket) throws IOException {
     PoundConnection now = setUpConnectionAndRequestInitialDump(socket);
     Warning end = createPoundUnreachableWarning("Pound closed the connection");
     boolean frames = true;
     try {
       listener.onConnected(now.peer().process());
-      now.readLoop(buffer, dump -> processDumpAndReturnWhetherToStayConnected(now, dump));
+      now.readLoop(buffer, dump -> onSessionDumpComplete(now, dump));
     } catch (MalformedFrameException e) {
       frames = false;
       end = WarningCatalogue.POUND_GARBAGE.createWarning(path + ": " + e.getMessage());
@@ -360,12 +360,11 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Handles a completed dump on the reader thread. Returns false to force a reconnect. */
-  private boolean processDumpAndReturnWhetherToStayConnected(
-      PoundConnection dumpedConnection, Dump dump) {
+  private boolean onSessionDumpComplete(PoundConnection dumpedConnection, Dump dump) {
     PeerProcess process = dumpedConnection.peer().process();
     if (dump.liveness() == Dump.Liveness.DEAF) {
       int consecutiveFailures =
-          eventStreamCheck.recordNoEventsAndCountConsecutiveFailures(process, System.nanoTime());
+          eventStreamCheck.recordFailedSessionEventCheck(process, System.nanoTime());
       if (consecutiveFailures
           // The check for session events repeats indefinitely, so log only its first two
           // consecutive failures to avoid flooding the log.

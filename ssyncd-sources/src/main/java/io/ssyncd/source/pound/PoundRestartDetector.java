@@ -19,7 +19,7 @@ final class PoundRestartDetector {
    * @param lastWrittenProcess the Pound process to which ssyncd last wrote the replicated sessions,
    *     or null
    */
-  void setBaselineProcessForRestartDetection(
+  void chooseExpectedPoundProcess(
       @Nullable PeerProcess connectedProcess, @Nullable PeerProcess lastWrittenProcess) {
     // The baseline is normally the Pound process to which ssyncd last wrote the replicated
     // sessions. If the restart that created the connected process was already reported, use the
@@ -32,10 +32,10 @@ final class PoundRestartDetector {
 
   /**
    * Returns whether the given Pound process is the expected one, as chosen by {@link
-   * #setBaselineProcessForRestartDetection}. A different process means that Pound was restarted.
-   * This method then remembers the new process, and the caller must report the restart.
+   * #chooseExpectedPoundProcess}. A different process means that Pound was restarted. This method
+   * then remembers the new process, and the caller must report the restart.
    */
-  boolean checkSameProcessOrRecordRestart(PeerProcess process) {
+  boolean verifyPoundHasNotRestarted(PeerProcess process) {
     if (process.equals(bound)) {
       return true;
     }

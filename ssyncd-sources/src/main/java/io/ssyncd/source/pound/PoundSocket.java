@@ -87,7 +87,7 @@ final class PoundSocket implements Closeable {
    * Returns the object with which the reader thread queries this socket's kernel send and receive
    * queues. Other threads must not use the object.
    */
-  SocketQueueInspector bufferProbeForReaderThread() {
+  SocketQueueInspector queueInspectorForReaderThread() {
     return queue;
   }
 
@@ -95,7 +95,7 @@ final class PoundSocket implements Closeable {
    * Creates a separate object with which a sending thread can query this socket's kernel queues.
    * Each thread needs its own {@link SocketQueueInspector}, because that class is not thread-safe.
    */
-  SocketQueueInspector newBufferProbeForSenderThread() {
+  SocketQueueInspector newQueueInspectorForSenderThread() {
     return new SocketQueueInspector(channel.getFD());
   }
 

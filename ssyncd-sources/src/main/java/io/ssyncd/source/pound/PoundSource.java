@@ -80,10 +80,9 @@ public final class PoundSource implements SessionSource {
     PoundConnection now = link.currentConnection();
     synchronized (lock) {
       publisher.restartOrStopPublishing(to);
-      binding.setBaselineProcessForRestartDetection(
-          now == null ? null : now.peer().process(), link.written());
+      binding.chooseExpectedPoundProcess(now == null ? null : now.peer().process(), link.written());
     }
-    runOnWorker(this::publishNewerLocalSessionsIfDumpExists);
+    runOnWorker(this::publishLocalSessionsNewerThanReplicated);
   }
 
   @Override
@@ -136,7 +135,7 @@ public final class PoundSource implements SessionSource {
    * ID, or by its position in pound.cfg. Runs on the worker thread, because the socket reader
    * thread must not query the cluster's state.
    */
-  private void reselectKeySchemeForStandbyPublisher() {
+  private void refreshSessionKeySchemeOnStandby() {
     StandbyPoundSessionCollector current;
     synchronized (lock) {
       current = standby;
@@ -155,7 +154,7 @@ public final class PoundSource implements SessionSource {
     synchronized (lock) {
       publisher.onIngestQueueCapacityAvailable();
     }
-    runOnWorker(this::publishNewerLocalSessionsIfDumpExists);
+    runOnWorker(this::publishLocalSessionsNewerThanReplicated);
   }
 
   private void runOnWorker(Runnable task) {
@@ -174,14 +173,14 @@ public final class PoundSource implements SessionSource {
    * Returns false for a restarted Pound, which lacks the replicated sessions. The first call after
    * a restart also requests that those sessions be restored to the new process.
    */
-  private boolean checkMayPublishAndReportIfPoundRestarted(PeerProcess poundProcess) {
+  private boolean checkMayPublishSessionsFrom(PeerProcess poundProcess) {
     Intake to;
     synchronized (lock) {
       to = publisher.currentIngestQueue();
       if (to == null || publisher.publishingState() == SessionChangePublisher.State.REPLACED) {
         return false;
       }
-      if (binding.checkSameProcessOrRecordRestart(poundProcess)) {
+      if (binding.verifyPoundHasNotRestarted(poundProcess)) {
         return true;
       }
       publisher.onPoundRestarted();
@@ -200,9 +199,9 @@ public final class PoundSource implements SessionSource {
    * state. Does nothing if no session dump from Pound has completed, or if Pound sends no session
    * events. The next completed dump then triggers this comparison.
    */
-  private void publishNewerLocalSessionsIfDumpExists() {
+  private void publishLocalSessionsNewerThanReplicated() {
     PoundConnection now = link.currentConnection();
-    if (now == null || !checkMayPublishAndReportIfPoundRestarted(now.peer().process())) {
+    if (now == null || !checkMayPublishSessionsFrom(now.peer().process())) {
       return;
     }
     Dump dump = now.lastDump();
@@ -279,7 +278,7 @@ public final class PoundSource implements SessionSource {
     synchronized (lock) {
       // Enable the publishing of live session events before comparing Pound's sessions with the
       // replicated state, so that no change during the comparison is missed.
-      run = publisher.startPublishingAndReturnGeneration(keyScheme);
+      run = publisher.startPublishingRun(keyScheme);
       to = publisher.currentIngestQueue();
     }
     if (run == null || to == null) {
@@ -300,7 +299,7 @@ public final class PoundSource implements SessionSource {
                   .filter(table::wasLastUsedBeforeClearOrPurge)
                   .isPresent();
       synchronized (lock) {
-        if (!publisher.isStillPublishingInGeneration(run)) {
+        if (!publisher.isPublishingRunActive(run)) {
           return;
         }
         Mirrored session = link.mirror().find(key);
@@ -319,7 +318,7 @@ public final class PoundSource implements SessionSource {
       }
     }
     synchronized (lock) {
-      if (publisher.isStillPublishingInGeneration(run)) {
+      if (publisher.isPublishingRunActive(run)) {
         publisher.onAllLocalSessionsCompared();
       }
     }
@@ -331,7 +330,7 @@ public final class PoundSource implements SessionSource {
    */
   public void tick() {
     requestSessionRewriteIfClockJumped();
-    reselectKeySchemeForStandbyPublisher();
+    refreshSessionKeySchemeOnStandby();
     resyncIfSessionKeyFormatChanged();
     Intake to = activeIngestQueueOrNull();
     if (to == null) {
@@ -398,7 +397,7 @@ public final class PoundSource implements SessionSource {
               && !publisher.keyScheme().equals(now);
     }
     if (changed) {
-      publishNewerLocalSessionsIfDumpExists();
+      publishLocalSessionsNewerThanReplicated();
     }
   }
 
@@ -510,8 +509,8 @@ public final class PoundSource implements SessionSource {
   private final class PoundEventListener implements PoundLinkListener {
     @Override
     public void onConnected(PeerProcess process) {
-      boolean unused = checkMayPublishAndReportIfPoundRestarted(process);
-      runOnWorker(PoundSource.this::reselectKeySchemeForStandbyPublisher);
+      boolean unused = checkMayPublishSessionsFrom(process);
+      runOnWorker(PoundSource.this::refreshSessionKeySchemeOnStandby);
     }
 
     @Override
@@ -535,7 +534,7 @@ public final class PoundSource implements SessionSource {
 
     @Override
     public void onDumpComplete(Dump dump, List<Mirrored> absent) {
-      publishNewerLocalSessionsIfDumpExists();
+      publishLocalSessionsNewerThanReplicated();
       synchronized (lock) {
         publisher.treatSessionsMissingFromDumpAsDeleted(absent);
       }

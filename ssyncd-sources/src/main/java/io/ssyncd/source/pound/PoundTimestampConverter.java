@@ -126,7 +126,7 @@ public final class PoundTimestampConverter {
    *     Using the value from the start ensures that a clock step during the rewrite is still
    *     detected.
    */
-  public synchronized void markClockStepsCompensatedByRewrite(long clockOffsetBeforeWriteMs) {
+  public synchronized void resetClockStepDetection(long clockOffsetBeforeWriteMs) {
     lowestOffsetMs = clockOffsetBeforeWriteMs;
   }
 

@@ -40,7 +40,7 @@ final class PoundctlEnableDisableOverrides {
     this.complete = complete;
   }
 
-  private static PoundctlEnableDisableOverrides fromCompleteSetOfPoundctlChanges(
+  private static PoundctlEnableDisableOverrides fromUntruncatedChanges(
       Map<StableComponentId, Boolean> changes) {
     return new PoundctlEnableDisableOverrides(changes, /* complete= */ true);
   }
@@ -84,7 +84,7 @@ final class PoundctlEnableDisableOverrides {
     }
     long port = farm.listenerStableId(component.listener());
     if (component.service() < 0) {
-      return farm.hasExactlyOneListenerOnPort(port) ? new StableComponentId(port, 0, 0) : null;
+      return farm.isListenerPortUnique(port) ? new StableComponentId(port, 0, 0) : null;
     }
     FarmStableIds.ServiceWithStableIds service =
         farm.serviceAt(component.listener(), component.service());
@@ -158,7 +158,7 @@ final class PoundctlEnableDisableOverrides {
               from.getInt() & HttpKey.MAX_ID);
       changes.put(label, from.get() != 0);
     }
-    return fromCompleteSetOfPoundctlChanges(changes);
+    return fromUntruncatedChanges(changes);
   }
 
   /**

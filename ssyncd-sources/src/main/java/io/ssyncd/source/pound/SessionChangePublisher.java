@@ -105,11 +105,11 @@ final class SessionChangePublisher {
    * missed.
    *
    * @param newKeyScheme converts Pound's session keys to the keys of replicated sessions
-   * @return an ID with which {@link #isStillPublishingInGeneration} detects that publishing was
-   *     restarted or stopped. Null if publishing cannot start, because replication is stopped, the
-   *     ingest queue is full or Pound was restarted.
+   * @return an ID with which {@link #isPublishingRunActive} detects that publishing was restarted
+   *     or stopped. Null if publishing cannot start, because replication is stopped, the ingest
+   *     queue is full or Pound was restarted.
    */
-  @Nullable Long startPublishingAndReturnGeneration(PoundKeyScheme newKeyScheme) {
+  @Nullable Long startPublishingRun(PoundKeyScheme newKeyScheme) {
     if (state != State.WAITING && state != State.REPORTING) {
       return null;
     }
@@ -130,11 +130,10 @@ final class SessionChangePublisher {
    * Returns whether the publishing that the caller started is still active. Returns false once
    * {@link #restartOrStopPublishing} has been called, even if publishing has started again since.
    *
-   * @param expectedGeneration the ID that {@link #startPublishingAndReturnGeneration} returned to
-   *     the caller
+   * @param expectedRunId the ID that {@link #startPublishingRun} returned to the caller
    */
-  boolean isStillPublishingInGeneration(long expectedGeneration) {
-    return runId == expectedGeneration && state == State.REPORTING;
+  boolean isPublishingRunActive(long expectedRunId) {
+    return runId == expectedRunId && state == State.REPORTING;
   }
 
   State publishingState() {
@@ -175,11 +174,11 @@ final class SessionChangePublisher {
     if (!newer) {
       session.setLastVersionSubmittedToCluster(replicatedVersion);
     } else if (!link.farm().isExpired(now, config.clock())) {
-      publishSessionUnlessAdoptSettingForbids(session, replicatedVersion);
+      publishOrSkipPreexistingSession(session, replicatedVersion);
     }
   }
 
-  private void publishSessionUnlessAdoptSettingForbids(
+  private void publishOrSkipPreexistingSession(
       Mirrored session, @Nullable HttpSession replicatedVersion) {
     if (skippingExistingSessions) {
       session.setVersionNotAdoptedByLeader(session.session());
@@ -272,8 +271,8 @@ final class SessionChangePublisher {
 
   /** Handles Pound's report that it deleted a session. */
   void onSessionDeleted(HttpKey key, @Nullable Mirrored lastKnownSession) {
-    if (publishDeletionAndReturnWhetherDelayed(key, lastKnownSession)) {
-      deletes.discardDeletionsIfServiceLostAllSessions(key);
+    if (publishOrDelayDeletion(key, lastKnownSession)) {
+      deletes.cancelPendingDeletionsIfServiceEmptied(key);
     }
   }
 
@@ -281,11 +280,10 @@ final class SessionChangePublisher {
   void treatSessionsMissingFromDumpAsDeleted(Collection<Mirrored> sessions) {
     List<Mirrored> early =
         sessions.stream()
-            .filter(
-                session -> publishDeletionAndReturnWhetherDelayed(session.session().key(), session))
+            .filter(session -> publishOrDelayDeletion(session.session().key(), session))
             .toList();
     early.forEach(
-        session -> deletes.discardDeletionsIfServiceLostAllSessions(session.session().key()));
+        session -> deletes.cancelPendingDeletionsIfServiceEmptied(session.session().key()));
   }
 
   /**
@@ -297,12 +295,11 @@ final class SessionChangePublisher {
    *
    * @return true if the deletion was delayed
    */
-  private boolean publishDeletionAndReturnWhetherDelayed(
-      HttpKey key, @Nullable Mirrored lastKnownSession) {
+  private boolean publishOrDelayDeletion(HttpKey key, @Nullable Mirrored lastKnownSession) {
     if (intake == null || state == State.REPLACED || link.mirror().containsSession(key)) {
       return false;
     }
-    if (deletes.queueDeletionAndReturnWhetherToPublishNow(
+    if (deletes.onSessionDeletedByPound(
         key, lastKnownSession == null ? null : lastKnownSession.session())) {
       publishDeletion(key);
       return false;

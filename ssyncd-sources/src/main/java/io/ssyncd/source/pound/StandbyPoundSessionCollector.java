@@ -51,17 +51,16 @@ final class StandbyPoundSessionCollector {
   void onSessionReportedByPound(Mirrored mirrored, boolean duringSessionDump) {
     HttpSession session = mirrored.session();
     if (duringSessionDump
-        && (hasSameBackendAndIsNoNewerThan(session, mirrored.versionReplacedByLastPoundEvent())
+        && (isRedundantSessionUpdate(session, mirrored.sessionBeforeLastPoundEvent())
             || !wasUsedSinceBecomingStandby(session))) {
       return;
     }
     HttpSession sent = link.sessionsSentSinceLastDump().get(session.key());
     HttpSession replicatedForm = keyScheme.toReplicatedSession(session).orElse(null);
-    if (replicatedForm == null
-        || (duringSessionDump && hasSameBackendAndIsNoNewerThan(session, sent))) {
+    if (replicatedForm == null || (duringSessionDump && isRedundantSessionUpdate(session, sent))) {
       return;
     }
-    if (mirrored.versionReplacedByLastPoundEvent() == null && sent == null) {
+    if (mirrored.sessionBeforeLastPoundEvent() == null && sent == null) {
       created.onRecordCreatedLocally(replicatedForm.key(), session.lastAccessMs());
     }
     // Bypass the throttling of last-access updates if a client recently created the session on this
@@ -108,10 +107,10 @@ final class StandbyPoundSessionCollector {
         || Math.abs(now.lastAccessMs() - before.lastAccessMs()) >= interval;
   }
 
-  private static boolean hasSameBackendAndIsNoNewerThan(
-      HttpSession session, @Nullable HttpSession other) {
-    return other != null
-        && other.backend() == session.backend()
-        && other.lastAccessMs() / 1000 >= session.lastAccessMs() / 1000;
+  private static boolean isRedundantSessionUpdate(
+      HttpSession session, @Nullable HttpSession knownVersion) {
+    return knownVersion != null
+        && knownVersion.backend() == session.backend()
+        && knownVersion.lastAccessMs() / 1000 >= session.lastAccessMs() / 1000;
   }
 }

@@ -54,7 +54,7 @@ final class CachedRecentRow {
    * stamped the row with the time of the restore. The row therefore looks newer than the client's
    * last packet.
    */
-  void markRestoredWithWriteTimeAsLastSeen(RecentEntry entry) {
+  void markStampedWithRestoreTime(RecentEntry entry) {
     written = entry;
     writtenUntil = row.lastSeen();
     hasWriteTimestamp = true;
@@ -82,7 +82,7 @@ final class CachedRecentRow {
    * the row with the time of that write. Returns null if the row has the entry's original
    * timestamp, or if a client packet has since refreshed the row.
    */
-  @Nullable RecentEntry sourceEntryIfRowHasRestoreTimestamp(JiffiesWidth width) {
+  @Nullable RecentEntry replicatedEntryIfStampedWithRestoreTime(JiffiesWidth width) {
     return hasWriteTimestamp && hasNoPacketsSinceRestore(width) ? written : null;
   }
 
@@ -142,8 +142,7 @@ final class CachedRecentRow {
     for (int i = 0; i < fresh; i++) {
       stamps[kept + i] = moment.toWallMs(currentKernelRow.stamp(own + i));
     }
-    return new RecentEntry(
-        base.key(), currentKernelRow.ttl(), clampToNonDecreasingAndKeepNewest(stamps));
+    return new RecentEntry(base.key(), currentKernelRow.ttl(), normalizePacketTimestamps(stamps));
   }
 
   /**
@@ -158,10 +157,10 @@ final class CachedRecentRow {
     return new RecentEntry(
         new RecentKey(table, row.address().toBytes()),
         row.ttl(),
-        clampToNonDecreasingAndKeepNewest(stamps));
+        normalizePacketTimestamps(stamps));
   }
 
-  private static long[] clampToNonDecreasingAndKeepNewest(long[] timestamps) {
+  private static long[] normalizePacketTimestamps(long[] timestamps) {
     for (int i = 1; i < timestamps.length; i++) {
       timestamps[i] = Math.max(timestamps[i], timestamps[i - 1]);
     }

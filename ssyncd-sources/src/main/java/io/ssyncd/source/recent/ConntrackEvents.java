@@ -167,7 +167,7 @@ final class ConntrackEvents {
       }
     }
 
-    private synchronized boolean registerProcessAndReturnWhetherToContinue(
+    private synchronized boolean registerProcessAndCheckNotStopping(
         ConntrackProcess startedProcess) {
       current = startedProcess;
       return !stopRequested;
@@ -221,7 +221,7 @@ final class ConntrackEvents {
       }
       try {
         String errorText =
-            registerProcessAndReturnWhetherToContinue(started)
+            registerProcessAndCheckNotStopping(started)
                 ? readEventsAndReturnExitReason(started.process(), startNanos)
                 : "";
         return errorText.isEmpty() ? describeExitWithoutOutput(started.process()) : errorText;

@@ -229,9 +229,10 @@ public final class JiffiesClock {
       JiffiesReader.Reading next = reader.read();
       result.addReading(next);
       if (i < READINGS / 2) {
-        beginOfFirstHalf = Math.min(beginOfFirstHalf, result.estimateNanoTimeAtBaseJiffies(next));
+        beginOfFirstHalf = Math.min(beginOfFirstHalf, result.estimateNanoTimeOfReferenceTick(next));
       } else {
-        beginOfSecondHalf = Math.min(beginOfSecondHalf, result.estimateNanoTimeAtBaseJiffies(next));
+        beginOfSecondHalf =
+            Math.min(beginOfSecondHalf, result.estimateNanoTimeOfReferenceTick(next));
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
         // The counter changed, so a tick started between the previous reading and this one.
@@ -291,7 +292,7 @@ public final class JiffiesClock {
     void addReading(JiffiesReader.Reading reading) {
       observed = reading.jiffies();
       observedNanos = System.nanoTime();
-      long begin = estimateNanoTimeAtBaseJiffies(reading);
+      long begin = estimateNanoTimeOfReferenceTick(reading);
       if (begin - baseNanos < 0) {
         baseNanos = begin;
       }
@@ -302,7 +303,7 @@ public final class JiffiesClock {
      * baseJiffies}, by subtracting the elapsed ticks from the reading's time. The estimate can be
      * too late but never too early, because a reading is always taken after its own tick has begun.
      */
-    private long estimateNanoTimeAtBaseJiffies(JiffiesReader.Reading reading) {
+    private long estimateNanoTimeOfReferenceTick(JiffiesReader.Reading reading) {
       return reading.sampledAtNanos() - width.since(reading.jiffies(), baseJiffies) * tick;
     }
 
@@ -315,7 +316,7 @@ public final class JiffiesClock {
         // reading also looks late if this thread is descheduled during the read.
         for (int i = 0; i < CONFIRM_READINGS; i++) {
           JiffiesReader.Reading reading = reader.read();
-          long late = estimateNanoTimeAtBaseJiffies(reading) - baseNanos;
+          long late = estimateNanoTimeOfReferenceTick(reading) - baseNanos;
           addReading(reading);
           if (late <= tick + MAX_LAG_NANOS) {
             inTimeNanos = observedNanos;

@@ -80,18 +80,15 @@ public final class JiffiesMoment {
   public long toWallMs(long stamp) {
     long ticks = width.since(jiffies, stamp);
     if (ticks <= 0) {
-      return ticks < 0
-          ? wallMs()
-          : toWallMsClampedBetweenEpochAndThisMoment(wallNanos - sinceTickNanos + tickNanos / 2);
+      return ticks < 0 ? wallMs() : toClampedUnixMillis(wallNanos - sinceTickNanos + tickNanos / 2);
     }
     if (ticks > wallNanos / tickNanos) {
       return 0;
     }
-    return toWallMsClampedBetweenEpochAndThisMoment(
-        wallNanos - sinceTickNanos - ticks * tickNanos + tickNanos / 2);
+    return toClampedUnixMillis(wallNanos - sinceTickNanos - ticks * tickNanos + tickNanos / 2);
   }
 
-  private long toWallMsClampedBetweenEpochAndThisMoment(long epochNanos) {
+  private long toClampedUnixMillis(long epochNanos) {
     return Math.floorDiv(Math.max(0, Math.min(epochNanos, wallNanos)), NANOS_PER_MILLI);
   }
 

@@ -90,7 +90,7 @@ public final class KernelTable {
    * @return the addresses of the cached rows that, according to a scan, had already disappeared
    *     from the kernel table before it was destroyed
    */
-  List<RecentAddress> clearCacheAndListAddressesMissingFromScans() {
+  List<RecentAddress> clearCacheAndReturnDeletedAddresses() {
     List<RecentAddress> before = new ArrayList<>();
     for (CachedRecentRow known : rows.values()) {
       if (known.missedScans > 0) {
@@ -167,7 +167,7 @@ public final class KernelTable {
    */
   public void stamped(RecentRow row, RecentEntry entry) {
     CachedRecentRow known = new CachedRecentRow(row, null, 0);
-    known.markRestoredWithWriteTimeAsLastSeen(entry);
+    known.markStampedWithRestoreTime(entry);
     rows.put(row.address(), known);
   }
 
@@ -182,7 +182,7 @@ public final class KernelTable {
   public List<RecentEntry> stampedUntil(long untilMs, JiffiesWidth width) {
     List<RecentEntry> entries = new ArrayList<>();
     for (CachedRecentRow known : rows.values()) {
-      RecentEntry entry = known.sourceEntryIfRowHasRestoreTimestamp(width);
+      RecentEntry entry = known.replicatedEntryIfStampedWithRestoreTime(width);
       if (entry != null && entry.lastSeenMs() <= untilMs) {
         entries.add(entry);
       }

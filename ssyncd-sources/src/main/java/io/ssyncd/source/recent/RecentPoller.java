@@ -335,7 +335,7 @@ final class RecentPoller implements Runnable {
       } else {
         changed = changes.publishChangesSinceLastScan();
       }
-      newClients += changes.countOfNewRowsCreatedByPackets();
+      newClients += changes.newClientCount();
       if (changes.hasJiffiesClockReading()) {
         health.clear(WarningCatalogue.JIFFIES_CLOCK.code());
       }
@@ -354,8 +354,8 @@ final class RecentPoller implements Runnable {
    */
   private void onTableRecreated(KernelTable table) {
     int rows = table.knownRows();
-    List<RecentAddress> before = table.clearCacheAndListAddressesMissingFromScans();
-    RecentTableChangePublisher.publishDeletionsSeenBeforeTableWasRemoved(table, before, reporter);
+    List<RecentAddress> before = table.clearCacheAndReturnDeletedAddresses();
+    RecentTableChangePublisher.publishFinalDeletionsOfDestroyedTable(table, before, reporter);
     if (rows > before.size()) {
       String text =
           "The xt_recent table "

@@ -41,7 +41,7 @@ final class RecentTableChangePublisher {
    * @param addressesDeletedBeforeTableRemoval the addresses of the rows to delete. Leave out the
    *     rows that still existed when the table was destroyed, because ssyncd restores those.
    */
-  static void publishDeletionsSeenBeforeTableWasRemoved(
+  static void publishFinalDeletionsOfDestroyedTable(
       KernelTable table,
       List<RecentAddress> addressesDeletedBeforeTableRemoval,
       Reporter reporter) {
@@ -58,7 +58,7 @@ final class RecentTableChangePublisher {
   }
 
   /** Returns the number of previously unknown rows that packets created. */
-  int countOfNewRowsCreatedByPackets() {
+  int newClientCount() {
     return newClients;
   }
 
@@ -89,7 +89,7 @@ final class RecentTableChangePublisher {
         // An IP TTL of 0 means that no packet created the row. An operator, or this daemon before a
         // restart, wrote it through /proc. Treat the row as a restored copy of the replicated
         // entry, and do not replicate it.
-        cacheRow(row).markRestoredWithWriteTimeAsLastSeen(entry);
+        cacheRow(row).markStampedWithRestoreTime(entry);
         continue;
       }
       RecentEntry entry = toEntry(known, row);
@@ -108,7 +108,7 @@ final class RecentTableChangePublisher {
       changed = true;
     }
     if (isFirstScan) {
-      changed |= deleteOrForgetRowsMissingFromFirstScan(absent);
+      changed |= reconcileRowsMissingFromFirstScan(absent);
     }
     return changed;
   }
@@ -127,7 +127,7 @@ final class RecentTableChangePublisher {
         && entry.lastSeenMs() + cachedJiffiesClockReading().tickMs() + 1 < droppedMs;
   }
 
-  private boolean deleteOrForgetRowsMissingFromFirstScan(List<CachedRecentRow> missingRows) {
+  private boolean reconcileRowsMissingFromFirstScan(List<CachedRecentRow> missingRows) {
     if (table.isTruth()) {
       // Polling has restarted, and deletions submitted before the restart may never have been
       // committed. A deletion is submitted when a row's missedScans reaches

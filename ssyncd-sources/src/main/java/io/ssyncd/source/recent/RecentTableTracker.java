@@ -93,7 +93,7 @@ final class RecentTableTracker {
       return names;
     } catch (IOException e) {
       health.connected(false);
-      if (areAllReplicatedTablesStoredElsewhere()) {
+      if (areAllTablesStoredOutsideXtRecent()) {
         health.clear(WarningCatalogue.XT_RECENT_MISSING.code());
         return List.of();
       }
@@ -111,7 +111,7 @@ final class RecentTableTracker {
    * replicated table in another form, such as an nftables map. Returns false if no table is
    * replicated.
    */
-  private boolean areAllReplicatedTablesStoredElsewhere() {
+  private boolean areAllTablesStoredOutsideXtRecent() {
     List<String> held =
         reporter.table().counts().keySet().stream()
             .filter(scope -> scope.kind() == Kind.RECENT)
@@ -128,9 +128,8 @@ final class RecentTableTracker {
       table.lock().lock();
       try {
         int rows = table.knownRows();
-        List<RecentAddress> before = table.clearCacheAndListAddressesMissingFromScans();
-        RecentTableChangePublisher.publishDeletionsSeenBeforeTableWasRemoved(
-            table, before, reporter);
+        List<RecentAddress> before = table.clearCacheAndReturnDeletedAddresses();
+        RecentTableChangePublisher.publishFinalDeletionsOfDestroyedTable(table, before, reporter);
         log.warn(
             "The xt_recent table {} has disappeared. Its {} entries stay in the replicated state.",
             name,

@@ -181,7 +181,7 @@ class NftMapTrackerTest {
 
   @Test
   void doesNotReplicateElementThatClusterPurgedWhileDaemonWasDown() {
-    intake.recordBulkDeletionTimeWithoutDeleting(key().scope(), steadyMs);
+    intake.simulateClearOrPurgeKnownOnlyFromSnapshot(key().scope(), steadyMs);
 
     assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
     assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
@@ -202,7 +202,7 @@ class NftMapTrackerTest {
 
   @Test
   void doesNotReplicatePurgedElementThatFirstAppearsInSecondPoll() {
-    intake.recordBulkDeletionTimeWithoutDeleting(key().scope(), steadyMs);
+    intake.simulateClearOrPurgeKnownOnlyFromSnapshot(key().scope(), steadyMs);
     pollWithoutTheElement();
     assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
     steadyMs += 1_000;

@@ -163,12 +163,11 @@ class NftSourceKernelTest {
                   delete(secondSocket, shape, leaving);
                 }
               });
-      assertThat(new NftMapScan(map, 0, () -> false).scanAllAndCheckMapStillExists(shrinking))
-          .isTrue();
+      assertThat(new NftMapScan(map, 0, () -> false).tryScanAllElements(shrinking)).isTrue();
     }
     assertThat(listed.containsAll(staying)).as("the listing was complete").isFalse();
     // A second scan detects the elements that were deleted after the first scan had listed them.
-    assertThat(new NftMapScan(map, 0, () -> false).scanAllAndCheckMapStillExists(maps)).isTrue();
+    assertThat(new NftMapScan(map, 0, () -> false).tryScanAllElements(maps)).isTrue();
 
     Set<Bytes> deleted =
         intake.acceptedMutations().stream()
@@ -233,7 +232,7 @@ class NftSourceKernelTest {
     await().atMost(AWAIT_TIMEOUT).until(() -> replicatedCount() == 10_000);
 
     reloadRuleset();
-    await().atMost(AWAIT_TIMEOUT).until(() -> intake.localRecordRestoreRequestCount() == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> intake.restoreRequestCount() == 1);
     assertThat(replicatedCount()).isEqualTo(10_000);
 
     source.stop();
@@ -243,7 +242,7 @@ class NftSourceKernelTest {
     await().until(() -> pollCount() > pollsBefore + 1);
     namespace.run("nft", "flush map " + MAP);
     await().atMost(AWAIT_TIMEOUT).until(() -> replicatedCount() == 0);
-    assertThat(intake.localRecordRestoreRequestCount()).isEqualTo(1);
+    assertThat(intake.restoreRequestCount()).isEqualTo(1);
   }
 
   /** The poll interval is one hour, so only a connection event can reveal the new client. */

@@ -115,7 +115,7 @@ class NftSourceTest {
     kernel.flush(MAP);
 
     await().until(() -> replicatedCount() == 0);
-    assertThat(intake.localRecordRestoreRequestCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
   }
 
   @Test
@@ -123,11 +123,11 @@ class NftSourceTest {
     startWith(9);
     kernel.createMap(MAP, 0);
 
-    await().until(() -> intake.localRecordRestoreRequestCount() == 1);
+    await().until(() -> intake.restoreRequestCount() == 1);
     assertThat(warnings()).containsExactly("table-emptied");
     kernel.createMap(MAP, 0);
     awaitTwoPolls();
-    assertThat(intake.localRecordRestoreRequestCount()).as("so soon").isEqualTo(1);
+    assertThat(intake.restoreRequestCount()).as("so soon").isEqualTo(1);
     assertThat(replicatedCount()).isEqualTo(9);
     assertThat(intake.acceptedMutations()).isEmpty();
   }
@@ -140,7 +140,7 @@ class NftSourceTest {
     NftSource next = new NftSource(config, () -> kernel, map -> true);
     try {
       next.start(intake);
-      await().until(() -> intake.localRecordRestoreRequestCount() == 1);
+      await().until(() -> intake.restoreRequestCount() == 1);
       assertThat(replicatedCount()).isEqualTo(3);
     } finally {
       next.stop();
@@ -179,10 +179,10 @@ class NftSourceTest {
     source.start(intake);
     await().until(() -> warnings().anyMatch("nft-map-missing"::equals));
     assertThat(replicatedCount()).isEqualTo(3);
-    assertThat(intake.localRecordRestoreRequestCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
 
     kernel.createMap(MAP, 0);
-    await().until(() -> intake.localRecordRestoreRequestCount() == 1);
+    await().until(() -> intake.restoreRequestCount() == 1);
     assertThat(replicatedCount()).isEqualTo(3);
   }
 

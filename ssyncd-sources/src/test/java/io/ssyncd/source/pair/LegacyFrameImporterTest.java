@@ -208,7 +208,7 @@ class LegacyFrameImporterTest {
     receiveSession(0, "a", T0);
     assertThat(importer.importedKeys().keyCountsPerFarmOrTable())
         .containsEntry(Scope.farm("f1"), 2);
-    assertThat(importer.importedKeys().countKeysNotResentSinceConnection(2)).isEqualTo(1);
+    assertThat(importer.importedKeys().countKeysLastSentBeforeConnection(2)).isEqualTo(1);
     assertThat(http().added()).isEqualTo(2);
     assertThat(http().unchanged()).isEqualTo(1);
   }

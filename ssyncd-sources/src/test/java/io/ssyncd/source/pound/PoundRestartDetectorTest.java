@@ -12,37 +12,37 @@ class PoundRestartDetectorTest {
 
   @Test
   void reportsRestartIfPoundProcessChangesAfterSessionsWereRestored() {
-    binding.setBaselineProcessForRestartDetection(FIRST, FIRST);
-    assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isTrue();
-    assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isFalse();
-    binding.setBaselineProcessForRestartDetection(SECOND, SECOND);
-    assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isTrue();
+    binding.chooseExpectedPoundProcess(FIRST, FIRST);
+    assertThat(binding.verifyPoundHasNotRestarted(FIRST)).isTrue();
+    assertThat(binding.verifyPoundHasNotRestarted(SECOND)).isFalse();
+    binding.chooseExpectedPoundProcess(SECOND, SECOND);
+    assertThat(binding.verifyPoundHasNotRestarted(SECOND)).isTrue();
   }
 
   @Test
   void reportsRestartIfPoundStartedAfterSessionsWereRestored() {
-    binding.setBaselineProcessForRestartDetection(SECOND, FIRST);
-    assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isFalse();
+    binding.chooseExpectedPoundProcess(SECOND, FIRST);
+    assertThat(binding.verifyPoundHasNotRestarted(SECOND)).isFalse();
   }
 
   @Test
   void reportsNoRestartForSameProcessIfSessionsWereNeverRestored() {
-    binding.setBaselineProcessForRestartDetection(FIRST, null);
-    assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isTrue();
+    binding.chooseExpectedPoundProcess(FIRST, null);
+    assertThat(binding.verifyPoundHasNotRestarted(FIRST)).isTrue();
   }
 
   @Test
   void treatsPoundAsRestartedIfItFirstConnectsAfterReplicationStarts() {
-    binding.setBaselineProcessForRestartDetection(null, null);
-    assertThat(binding.checkSameProcessOrRecordRestart(FIRST)).isFalse();
+    binding.chooseExpectedPoundProcess(null, null);
+    assertThat(binding.verifyPoundHasNotRestarted(FIRST)).isFalse();
   }
 
   @Test
   void reportsRestartOnlyOnceEvenIfSessionRestoreFails() {
-    binding.setBaselineProcessForRestartDetection(FIRST, FIRST);
-    assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isFalse();
+    binding.chooseExpectedPoundProcess(FIRST, FIRST);
+    assertThat(binding.verifyPoundHasNotRestarted(SECOND)).isFalse();
     // the write to the second process failed, and the node continues anyway
-    binding.setBaselineProcessForRestartDetection(SECOND, FIRST);
-    assertThat(binding.checkSameProcessOrRecordRestart(SECOND)).isTrue();
+    binding.chooseExpectedPoundProcess(SECOND, FIRST);
+    assertThat(binding.verifyPoundHasNotRestarted(SECOND)).isTrue();
   }
 }

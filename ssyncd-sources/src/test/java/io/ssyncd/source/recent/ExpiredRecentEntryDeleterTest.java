@@ -126,7 +126,7 @@ class ExpiredRecentEntryDeleterTest {
 
     files.recreate("T");
 
-    await().until(() -> intake.localRecordRestoreRequestCount() == 1);
+    await().until(() -> intake.restoreRequestCount() == 1);
     await().until(() -> !isReplicated("T", A));
     assertThat(isReplicated("T", B)).isTrue();
     assertThat(source.status().warnings())
@@ -142,7 +142,7 @@ class ExpiredRecentEntryDeleterTest {
     files.set("T", row(C, Duration.ZERO));
 
     await().until(() -> isReplicated("T", C) && !isReplicated("T", A) && !isReplicated("T", B));
-    assertThat(intake.localRecordRestoreRequestCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
     assertThat(source.status().warnings()).isEmpty();
   }
 }

@@ -41,7 +41,7 @@ class MissingRowsTest extends RecentSourceFixture {
 
     await().until(() -> replicatedCount() == 0);
     awaitTwoPolls();
-    assertThat(intake.localRecordRestoreRequestCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
     assertThat(intake.acceptedMutations())
         .hasSize(rows)
         .allMatch(m -> m instanceof Mutation.Delete);
@@ -59,7 +59,7 @@ class MissingRowsTest extends RecentSourceFixture {
         ParsedRecentRows.formatRow(A, 0, then + 2),
         ParsedRecentRows.formatRow(B, 0, then + 1));
     await().until(() -> replicatedEntry(A) != null);
-    assertThat(intake.localRecordRestoreRequestCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
   }
 
   /** The source is stopped and restarted within one term when the leader rewrites another table. */
@@ -102,7 +102,7 @@ class MissingRowsTest extends RecentSourceFixture {
 
   @Test
   void doesNotReplicateRowThatClusterPurgedWhileDaemonWasDown() {
-    intake.recordBulkDeletionTimeWithoutDeleting(key(A).scope(), System.currentTimeMillis());
+    intake.simulateClearOrPurgeKnownOnlyFromSnapshot(key(A).scope(), System.currentTimeMillis());
     files.set(
         "T",
         ParsedRecentRows.formatRow(A, 0, then),
@@ -118,7 +118,7 @@ class MissingRowsTest extends RecentSourceFixture {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     files.recreate("T");
 
-    await().until(() -> intake.localRecordRestoreRequestCount() == 1);
+    await().until(() -> intake.restoreRequestCount() == 1);
     awaitTwoPolls();
     assertThat(intake.acceptedMutations()).isEmpty();
     assertThat(replicatedCount()).isEqualTo(2);
@@ -134,7 +134,7 @@ class MissingRowsTest extends RecentSourceFixture {
         ParsedRecentRows.formatRow(B, 64, then + 500),
         ParsedRecentRows.formatRow(C, 64, then + 501));
 
-    await().until(() -> intake.localRecordRestoreRequestCount() == 1);
+    await().until(() -> intake.restoreRequestCount() == 1);
     awaitTwoPolls();
     assertThat(replicatedCount()).isEqualTo(3);
     assertThat(intake.acceptedMutations()).allMatch(m -> m instanceof Mutation.Put);
@@ -157,7 +157,7 @@ class MissingRowsTest extends RecentSourceFixture {
     assertThat(intake.acceptedMutations())
         .containsExactly(new Mutation.ClearScope(Scope.table("T")));
     assertThat(replicatedCount()).isZero();
-    assertThat(intake.localRecordRestoreRequestCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
     assertThat(source.status().warnings()).isEmpty();
   }
 
@@ -165,12 +165,12 @@ class MissingRowsTest extends RecentSourceFixture {
   void recreatedTableThatStaysEmptyTriggersOnlyOneRestoreRequest() {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     files.recreate("T");
-    await().until(() -> intake.localRecordRestoreRequestCount() == 1);
+    await().until(() -> intake.restoreRequestCount() == 1);
 
     source.stop();
     source.start(intake);
     awaitTwoPolls();
-    assertThat(intake.localRecordRestoreRequestCount()).isEqualTo(1);
+    assertThat(intake.restoreRequestCount()).isEqualTo(1);
     assertThat(replicatedCount()).isEqualTo(2);
   }
 
@@ -183,7 +183,7 @@ class MissingRowsTest extends RecentSourceFixture {
       files.set("T", ParsedRecentRows.formatRow(A, 64, then + i));
       awaitTwoPolls();
     }
-    assertThat(intake.localRecordRestoreRequestCount()).isEqualTo(1);
+    assertThat(intake.restoreRequestCount()).isEqualTo(1);
     assertThat(replicatedCount()).isEqualTo(2);
   }
 
@@ -195,8 +195,7 @@ class MissingRowsTest extends RecentSourceFixture {
     await().until(() -> !source.status().connected());
     assertThat(source.status().warnings()).extracting("code").contains("xt-recent-missing");
     files.setModuleLoaded(true);
-    await()
-        .until(() -> source.status().connected() && intake.localRecordRestoreRequestCount() == 1);
+    await().until(() -> source.status().connected() && intake.restoreRequestCount() == 1);
     assertThat(replicatedCount()).isEqualTo(1);
   }
 }

@@ -72,10 +72,10 @@ class RecentSourceTest extends RecentSourceFixture {
                     .extracting("code")
                     .contains("table-missing"));
     assertThat(replicatedCount()).isEqualTo(2);
-    assertThat(intake.localRecordRestoreRequestCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
 
     files.set("T");
-    await().until(() -> intake.localRecordRestoreRequestCount() == 1);
+    await().until(() -> intake.restoreRequestCount() == 1);
     await()
         .untilAsserted(
             () ->
@@ -297,7 +297,7 @@ class RecentSourceTest extends RecentSourceFixture {
 
     await().until(() -> intake.acceptedMutations().size() == 200);
     assertThat(replicatedCount()).isEqualTo(100);
-    assertThat(intake.localRecordRestoreRequestCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
   }
 
   /**

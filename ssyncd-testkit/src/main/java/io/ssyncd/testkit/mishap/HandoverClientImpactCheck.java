@@ -124,7 +124,7 @@ final class HandoverClientImpactCheck {
                     move ->
                         testbed
                             .vipMonitor()
-                            .hasVipMovedWithinMarginOf(
+                            .hasVipMovedAroundTime(
                                 move.previousBackendAssignedNanos(), NEAR_VIP_MOVE)));
     List<MishapClientTraffic.BackendChange> excused = near.getOrDefault(true, List.of());
     List<MishapClientTraffic.BackendChange> others = near.getOrDefault(false, List.of());

@@ -61,7 +61,7 @@ final class MishapCheck {
     if (ciMode) {
       awaitAllMembersUnhealthyOrRecovery(scenario, testbed);
     }
-    Optional<Balancer> killed = forceFailoverIfAnyMemberReportsHealthy(testbed, round);
+    Optional<Balancer> killed = verifyHealthyStatusByForcingFailover(testbed, round);
     traffic.stopCreatingTemporaryClients();
 
     if (killed.isPresent()) {
@@ -88,7 +88,7 @@ final class MishapCheck {
    * are transient, also stops waiting once a member is healthy and all clients are served.
    *
    * <p>A timeout does not fail the test. After a timeout, some member still claims to be healthy,
-   * and {@link #forceFailoverIfAnyMemberReportsHealthy} tests that claim by forcing a failover.
+   * and {@link #verifyHealthyStatusByForcingFailover} tests that claim by forcing a failover.
    */
   private static void awaitAllMembersUnhealthyOrRecovery(Scenario scenario, MishapTestbed testbed)
       throws IOException, InterruptedException {
@@ -126,7 +126,7 @@ final class MishapCheck {
    * @return the leader that was powered off; empty if no member was healthy or clients were not
    *     served
    */
-  private Optional<Balancer> forceFailoverIfAnyMemberReportsHealthy(
+  private Optional<Balancer> verifyHealthyStatusByForcingFailover(
       MishapTestbed testbed, FaultInjectionRoundReport round)
       throws IOException, InterruptedException {
     List<CompletableFuture<Status>> responses = testbed.requestStatuses();

@@ -201,7 +201,7 @@ final class MishapClientTraffic implements AutoCloseable {
    * Discards the clients created by {@link #startCreatingTemporaryClients} and all recorded backend
    * changes. Returns the addresses of the discarded clients.
    */
-  Set<String> discardTemporaryClientsAndReturnAddresses() {
+  Set<String> discardTemporaryClients() {
     stopCreatingTemporaryClients();
     Set<String> dismissed =
         newClients.stream().map(each -> each.address).collect(Collectors.toSet());
@@ -295,7 +295,7 @@ final class MishapClientTraffic implements AutoCloseable {
 
   /**
    * Returns each client's first backend change that matches the filter. Only the changes since the
-   * last call of {@link #discardTemporaryClientsAndReturnAddresses} are considered.
+   * last call of {@link #discardTemporaryClients} are considered.
    */
   List<BackendChange> findBackendChanges(Predicate<BackendChange> filter) {
     Set<String> seen = new HashSet<>();

@@ -216,7 +216,7 @@ final class MishapTestbed implements AutoCloseable {
    * long-lived clients.
    */
   void discardTemporaryClientsAndXtRecentEntries() throws IOException, InterruptedException {
-    Set<String> addresses = traffic.discardTemporaryClientsAndReturnAddresses();
+    Set<String> addresses = traffic.discardTemporaryClients();
     for (Balancer balancer : balancers) {
       Void unused =
           balancer

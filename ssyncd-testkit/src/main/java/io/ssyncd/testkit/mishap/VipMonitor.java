@@ -53,7 +53,7 @@ final class VipMonitor implements AutoCloseable {
    * Returns whether a balancer gained or lost the VIP within the margin before or after the given
    * {@link System#nanoTime}.
    */
-  boolean hasVipMovedWithinMarginOf(long referenceNanos, Duration margin) {
+  boolean hasVipMovedAroundTime(long referenceNanos, Duration margin) {
     return changes.stream()
         .anyMatch(change -> Math.abs(change.atNanos() - referenceNanos) <= margin.toNanos());
   }

@@ -108,7 +108,7 @@ public final class VipCluster implements AutoCloseable {
       http.put(
           member,
           new PoundHttpSimulator(
-              member.host(), KeepalivedExample.createUniqueJavaPathForPoundSimulator(member)));
+              member.host(), KeepalivedExample.createJavaBinaryAliasForPoundSimulator(member)));
     }
     cluster.startPounds().start();
     for (DaemonMember member : cluster.members()) {

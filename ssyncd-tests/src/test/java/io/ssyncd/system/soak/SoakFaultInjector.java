@@ -63,7 +63,7 @@ final class SoakFaultInjector {
         victim.kill();
         // Killing a daemon can make its Pound stop sending session events. Eventually that would
         // affect every Pound.
-        cluster.restartPoundIfNoPoundSendsSessionEvents(victim);
+        cluster.ensureEachFarmSendsSessionEvents(victim);
         schedule(DEAD, victim::start);
       }
       case SUSPEND -> {

@@ -90,7 +90,7 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
   public void requirePermissionToAddSessions(SyncNode node) throws NotPermittedException {
     if (SecretRedactor.createRedactorThatNeverRevealsKeys(
             node::isSecret, RecordJsonConverter.forNode(node), this)
-        .stateHasKeyForbiddenToClient(node.table())) {
+        .containsKeyForbiddenToClient(node.table())) {
       throw new NotPermittedException(
           "some session keys in this cluster may be passwords, so only "
               + SECRET_READERS_TEXT

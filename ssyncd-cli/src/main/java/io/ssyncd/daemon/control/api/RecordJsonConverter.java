@@ -76,14 +76,14 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
    */
   public Fields poundServiceFields(SessionKey key) {
     Fields localFields = localConfigLookup.part(key);
-    return localFields.isEmpty() ? poundServiceFieldsFromReplicatedKey(key) : localFields;
+    return localFields.isEmpty() ? poundServiceFieldsFromKey(key) : localFields;
   }
 
   /**
    * Returns the JSON fields that identify the record's Pound listener and service. The values come
    * from the replicated key, without a lookup in this host's pound.cfg.
    */
-  public Fields poundServiceFieldsFromReplicatedKey(SessionKey key) {
+  public Fields poundServiceFieldsFromKey(SessionKey key) {
     EndpointFactory kind = kinds.endpointFactoryFor(key.kind());
     return kind == null ? Fields.NONE : kind.partOf(key);
   }

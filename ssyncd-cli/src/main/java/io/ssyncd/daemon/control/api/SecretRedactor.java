@@ -159,7 +159,7 @@ public final class SecretRedactor {
    *
    * @param searchTextEqualsKey whether the search text equals the session key
    */
-  public boolean matchesSearchUnlessKeyIsForbidden(SessionKey key, boolean searchTextEqualsKey) {
+  public boolean isMatchVisibleToClient(SessionKey key, boolean searchTextEqualsKey) {
     // Set "skipped" for any key that the client may not see, whether or not the key matches. The
     // response tells the client whether "skipped" is set. If only a matching key set it, a client
     // could confirm a guessed key.
@@ -179,7 +179,7 @@ public final class SecretRedactor {
    * Sets the JSON field "secretsSkipped" in the response if a search skipped secret keys that the
    * client may not see.
    */
-  public ObjectNode addFlagIfSearchSkippedSecretKeys(ObjectNode response) {
+  public ObjectNode withSecretsSkippedFlag(ObjectNode response) {
     return skipped ? response.put("secretsSkipped", true) : response;
   }
 
@@ -191,28 +191,28 @@ public final class SecretRedactor {
    * key. A checksum keeps the same alias until the daemon restarts.
    */
   public UnaryOperator<String> createStateChecksumRedactor(TableView table) {
-    return stateHasKeyForbiddenToClient(table)
+    return containsKeyForbiddenToClient(table)
         ? digest -> KeyName.of(Bytes.utf8(digest))
         : digest -> digest;
   }
 
   /** Returns whether the replicated state contains secret keys that this client may not learn. */
-  boolean stateHasKeyForbiddenToClient(TableView table) {
+  boolean containsKeyForbiddenToClient(TableView table) {
     return !maySeeSecrets
         && table.counts().keySet().stream()
-            .anyMatch(scope -> farmOrTableHasKeyForbiddenToClient(scope, table));
+            .anyMatch(scope -> hasForbiddenKeyInFarmOrTable(scope, table));
   }
 
   /**
    * Returns whether a farm, table or map contains a secret key that this client may not see. Checks
    * only one key per Pound service, because all sessions of a service have the same session type.
    */
-  private boolean farmOrTableHasKeyForbiddenToClient(Scope scope, TableView table) {
+  private boolean hasForbiddenKeyInFarmOrTable(Scope scope, TableView table) {
     Set<Fields> checkedServices = new HashSet<>();
     Collection<SessionRecord> samples =
         scope.kind().isProxy() ? table.groups(scope).keySet() : table.records(scope);
     for (SessionRecord record : samples) {
-      if (checkedServices.add(json.poundServiceFieldsFromReplicatedKey(record.key()))
+      if (checkedServices.add(json.poundServiceFieldsFromKey(record.key()))
           && isKeyForbiddenToClient(record.key())) {
         return true;
       }

@@ -52,7 +52,7 @@ public final class DrainHandler implements ControlHandler {
     if (obstacle.isEmpty()) {
       try {
         successor = handOver.handOverAndAwaitSuccessor(reply);
-        obstacle = Optional.ofNullable(handOver.successorProblemIgnoredByForceOption());
+        obstacle = Optional.ofNullable(handOver.reasonSuccessorWasNotReady());
       } catch (LogUnavailableException e) {
         if (!force) {
           throw e;

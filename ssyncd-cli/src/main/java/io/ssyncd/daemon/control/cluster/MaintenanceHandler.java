@@ -40,7 +40,7 @@ public final class MaintenanceHandler implements ControlHandler {
       PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
       try {
         successor = handOver.handOverAndAwaitSuccessor(reply);
-        forced = handOver.successorProblemIgnoredByForceOption();
+        forced = handOver.reasonSuccessorWasNotReady();
       } catch (LogUnavailableException e) {
         if (!request.path("force").asBoolean()) {
           throw e;

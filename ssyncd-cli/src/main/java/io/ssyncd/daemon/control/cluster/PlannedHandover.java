@@ -57,7 +57,7 @@ final class PlannedHandover {
    * Returns why the next leader was not ready, if {@code --force} made the transfer proceed anyway.
    * Returns null if the next leader was ready.
    */
-  @Nullable String successorProblemIgnoredByForceOption() {
+  @Nullable String reasonSuccessorWasNotReady() {
     return overriddenReason;
   }
 

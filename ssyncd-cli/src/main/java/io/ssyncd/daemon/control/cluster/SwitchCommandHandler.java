@@ -44,8 +44,8 @@ public final class SwitchCommandHandler implements ControlHandler {
           throw new IllegalArgumentException("specify the role to switch to: master or backup");
     }
     ObjectNode result = JsonNodeFactory.instance.objectNode();
-    if (handOver.successorProblemIgnoredByForceOption() != null) {
-      result.put("forced", handOver.successorProblemIgnoredByForceOption());
+    if (handOver.reasonSuccessorWasNotReady() != null) {
+      result.put("forced", handOver.reasonSuccessorWasNotReady());
     }
     reply.sendResult(ExitCode.OK, result);
   }

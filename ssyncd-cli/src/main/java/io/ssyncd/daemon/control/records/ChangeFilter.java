@@ -84,7 +84,7 @@ record ChangeFilter(
    * Returns whether a change that affects all records, such as a snapshot restore, matches this
    * filter.
    */
-  boolean matchesChangeToEntireReplicatedState(String operation) {
+  boolean matchesChangeToAllRecords(String operation) {
     return matchesOperation(operation);
   }
 

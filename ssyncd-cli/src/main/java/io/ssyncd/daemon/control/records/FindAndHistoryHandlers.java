@@ -76,8 +76,7 @@ public final class FindAndHistoryHandlers {
       matches.add(match);
     }
     reply.sendResult(
-        exitCodeForSearchResult(found, redactor),
-        redactor.addFlagIfSearchSkippedSecretKeys(document));
+        exitCodeForSearchResult(found, redactor), redactor.withSecretsSkippedFlag(document));
   }
 
   /**
@@ -137,7 +136,7 @@ public final class FindAndHistoryHandlers {
     document.put("more", history.more());
     reply.sendResult(
         exitCodeForSearchResult(history.records(), redactor),
-        redactor.addFlagIfSearchSkippedSecretKeys(document));
+        redactor.withSecretsSkippedFlag(document));
   }
 
   private static Predicate<SessionKey> parseKeyFilter(ObjectNode request, SecretRedactor redactor) {

@@ -54,10 +54,10 @@ public final class PairModeWriteHandler implements ControlHandler {
 
   private WriteReport writeRecordsToPoundOrKernel(WriteRequest writeRequest)
       throws InterruptedException, ExecutionException {
-    if (requestsOnlyEmptyAndStoppedKinds(writeRequest)) {
+    if (hasNothingToWrite(writeRequest)) {
       WriteReport none = node.write(writeRequest).get();
       return none.result() == Result.REFUSED
-          ? withNewResultAndAddedNote(
+          ? copyReportWithResult(
               none,
               Result.OK,
               List.of(),
@@ -66,15 +66,13 @@ public final class PairModeWriteHandler implements ControlHandler {
     }
     boolean useLocalReplica = !writeRequest.lastKnown() && !node.status().quorum();
     WriteReport report =
-        node.write(
-                useLocalReplica ? copyRequestAllowingStaleLocalReplica(writeRequest) : writeRequest)
-            .get();
+        node.write(useLocalReplica ? withStaleReplicaAllowed(writeRequest) : writeRequest).get();
     boolean failed = report.result() == Result.UNAVAILABLE && !report.lastKnown();
     if (failed && !node.status().quorum()) {
-      report = node.write(copyRequestAllowingStaleLocalReplica(writeRequest)).get();
+      report = node.write(withStaleReplicaAllowed(writeRequest)).get();
     }
     return report.result() == Result.NOT_WHILE_INGESTING
-        ? reportSuccessIfPoundHasAllSessions(writeRequest, report)
+        ? treatRefusalAsSuccessIfPoundInSync(writeRequest, report)
         : report;
   }
 
@@ -88,7 +86,7 @@ public final class PairModeWriteHandler implements ControlHandler {
    *   <li>Replication is not running for those kinds.
    * </ul>
    */
-  private boolean requestsOnlyEmptyAndStoppedKinds(WriteRequest writeRequest) {
+  private boolean hasNothingToWrite(WriteRequest writeRequest) {
     return writeRequest.scope() == null
         && node.status().feeds().stream()
             .noneMatch(feed -> feed.started() && writeRequest.kinds().contains(feed.feed().kind()))
@@ -97,7 +95,7 @@ public final class PairModeWriteHandler implements ControlHandler {
             .noneMatch(writeRequest.kinds()::contains);
   }
 
-  private static WriteRequest copyRequestAllowingStaleLocalReplica(WriteRequest writeRequest) {
+  private static WriteRequest withStaleReplicaAllowed(WriteRequest writeRequest) {
     return new WriteRequest(
         writeRequest.kinds(),
         writeRequest.scope(),
@@ -106,7 +104,7 @@ public final class PairModeWriteHandler implements ControlHandler {
         writeRequest.force());
   }
 
-  private static WriteRequest copyRequestAsUnforcedDryRun(WriteRequest request) {
+  private static WriteRequest toDryRunWithoutForce(WriteRequest request) {
     return new WriteRequest(
         request.kinds(),
         request.scope(),
@@ -115,15 +113,15 @@ public final class PairModeWriteHandler implements ControlHandler {
         /* force= */ false);
   }
 
-  private WriteReport reportSuccessIfPoundHasAllSessions(
+  private WriteReport treatRefusalAsSuccessIfPoundInSync(
       WriteRequest writeRequest, WriteReport refusalReport)
       throws InterruptedException, ExecutionException {
-    WriteReport dry = node.write(copyRequestAsUnforcedDryRun(writeRequest)).get();
+    WriteReport dry = node.write(toDryRunWithoutForce(writeRequest)).get();
     boolean same =
         dry.result() == Result.OK
             && dry.scopes().stream().mapToLong(ScopeReport::applied).sum() == 0;
     return same
-        ? withNewResultAndAddedNote(
+        ? copyReportWithResult(
             dry,
             Result.OK,
             List.of(),
@@ -132,7 +130,7 @@ public final class PairModeWriteHandler implements ControlHandler {
         : refusalReport;
   }
 
-  private static WriteReport withNewResultAndAddedNote(
+  private static WriteReport copyReportWithResult(
       WriteReport report, Result result, List<String> errors, String note) {
     List<String> notes = new ArrayList<>(report.notes());
     notes.add(note);

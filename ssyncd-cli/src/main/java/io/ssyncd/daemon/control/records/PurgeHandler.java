@@ -75,7 +75,7 @@ public final class PurgeHandler implements ControlHandler {
             : ExitCode.REFUSED;
     reply.sendResult(
         report.complete() ? done : ExitCode.TRY_AGAIN,
-        redactor.addFlagIfSearchSkippedSecretKeys(toJson(report, dryRun, undeletableScopes)));
+        redactor.withSecretsSkippedFlag(toJson(report, dryRun, undeletableScopes)));
   }
 
   /**

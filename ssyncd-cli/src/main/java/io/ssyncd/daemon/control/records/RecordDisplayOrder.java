@@ -97,7 +97,7 @@ final class RecordDisplayOrder {
       SessionKey key = record.key();
       byStoredService
           .computeIfAbsent(
-              RecordGroupKey.of(key, converter.poundServiceFieldsFromReplicatedKey(key)),
+              RecordGroupKey.of(key, converter.poundServiceFieldsFromKey(key)),
               part -> new ArrayList<>())
           .add(record);
     }

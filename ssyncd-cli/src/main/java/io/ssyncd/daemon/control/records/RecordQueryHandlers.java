@@ -73,7 +73,7 @@ public final class RecordQueryHandlers {
     if (scope.kind().isProxy()) {
       item.putArray("services")
           .addAll(
-              sumSessionCountsPerPoundService(
+              sessionCountsPerServiceToJson(
                   node.table().groups(scope), RecordJsonConverter.forNode(node)));
     }
     return item;
@@ -86,7 +86,7 @@ public final class RecordQueryHandlers {
    *     one service. Its map key is one of the counted sessions, and serves to identify the
    *     service.
    */
-  static List<ObjectNode> sumSessionCountsPerPoundService(
+  static List<ObjectNode> sessionCountsPerServiceToJson(
       Map<SessionRecord, Integer> sessionCountsBySampleSession, RecordJsonConverter converter) {
     List<ObjectNode> services = new ArrayList<>();
     for (List<SessionRecord> part :

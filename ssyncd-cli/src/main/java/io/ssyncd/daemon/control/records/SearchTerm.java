@@ -109,9 +109,7 @@ final class SearchTerm {
     boolean equal = text.equals(utf8) || text.equals(latin1);
     // A search for an IP address needs no permission to see secret session keys. Secret keys are
     // Base64 credentials, so an IP address can never match one.
-    return address != null
-        ? equal
-        : !aliasOnly && redactor.matchesSearchUnlessKeyIsForbidden(key, equal);
+    return address != null ? equal : !aliasOnly && redactor.isMatchVisibleToClient(key, equal);
   }
 
   /**

@@ -157,8 +157,7 @@ final class WatchCommandStream implements TableListener {
         sendChangesThatMatchFilter(next, reply);
       }
       if (redactor.wereSecretKeysExcludedFromSearch() && !skipReported) {
-        reply.sendItem(
-            redactor.addFlagIfSearchSkippedSecretKeys(JSON.objectNode().put("index", last)));
+        reply.sendItem(redactor.withSecretsSkippedFlag(JSON.objectNode().put("index", last)));
         skipReported = true;
       }
       if (queue.isEmpty()) {
@@ -185,13 +184,13 @@ final class WatchCommandStream implements TableListener {
 
   private List<ObjectNode> toJsonItems(QueuedStateChange queuedChange) {
     if (queuedChange.isSnapshotRestore()) {
-      return filter.matchesChangeToEntireReplicatedState("restored")
+      return filter.matchesChangeToAllRecords("restored")
           ? List.of(newChangeItem("restored"))
           : List.of();
     }
     List<Mutation> mutations = mutationsInLogEntry(queuedChange.entry());
     if (!mutations.isEmpty()) {
-      return mutations.stream().flatMap(this::mutationToJsonIfFilterMatches).toList();
+      return mutations.stream().flatMap(this::toJsonIfWatched).toList();
     }
     if (queuedChange.entry() instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear clear
@@ -209,7 +208,7 @@ final class WatchCommandStream implements TableListener {
     return entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
   }
 
-  private Stream<ObjectNode> mutationToJsonIfFilterMatches(Mutation change) {
+  private Stream<ObjectNode> toJsonIfWatched(Mutation change) {
     if (change instanceof Mutation.Put put) {
       SessionRecord session = put.session();
       return filter.matchesRecordChange("put", session.key())

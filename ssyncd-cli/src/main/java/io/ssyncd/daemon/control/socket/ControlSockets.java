@@ -41,16 +41,16 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
     this.requests = requests;
     this.mainSocket = new ControlSocket(mainSocketPath, control.mode(), control.group(), requests);
     try {
-      openRoleSocketIfConfiguredElseDeleteFile(ControlAccessRole.VIEWERS, control.viewers());
-      openRoleSocketIfConfiguredElseDeleteFile(ControlAccessRole.SECRETS, control.secrets());
+      openOrRemoveSocketForRole(ControlAccessRole.VIEWERS, control.viewers());
+      openOrRemoveSocketForRole(ControlAccessRole.SECRETS, control.secrets());
     } catch (IOException e) {
       close();
       throw e;
     }
   }
 
-  private void openRoleSocketIfConfiguredElseDeleteFile(
-      ControlAccessRole role, Optional<String> unixGroup) throws IOException {
+  private void openOrRemoveSocketForRole(ControlAccessRole role, Optional<String> unixGroup)
+      throws IOException {
     if (unixGroup.isPresent()) {
       roleSockets.put(role, new ControlSocket(role, mainSocketPath, unixGroup.get(), requests));
     } else {

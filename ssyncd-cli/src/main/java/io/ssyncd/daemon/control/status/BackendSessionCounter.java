@@ -99,8 +99,7 @@ final class BackendSessionCounter {
           break;
         }
         counts.computeIfAbsent(
-                new BackendKey(
-                    scope, converter.poundServiceFieldsFromReplicatedKey(record.key()), target),
+                new BackendKey(scope, converter.poundServiceFieldsFromKey(record.key()), target),
                 unused -> new BackendSessionCount(record))
             .sessions++;
       }

@@ -49,7 +49,7 @@ class RecordDisplayOrderTest {
             session(WEB, "d", 1), 3,
             sessionByPosition(0, "c", 0), 4);
 
-    assertThat(RecordQueryHandlers.sumSessionCountsPerPoundService(all, json))
+    assertThat(RecordQueryHandlers.sessionCountsPerServiceToJson(all, json))
         .map(JsonNode::toString)
         .containsExactly(
             "{\"listener\":0,\"service\":0,\"port\":443,\"serviceName\":\"web\","

@@ -37,7 +37,7 @@ public final class LostContactTimer {
    * @param hadContact whether there was recent contact, which restarts the timer
    * @return whether the time without contact exceeds the timeout
    */
-  public boolean restartOnContactAndCheckTimedOut(boolean hadContact, long nowNanos) {
+  public boolean updateAndCheckIfExpired(boolean hadContact, long nowNanos) {
     if (hadContact || nowNanos - lastCheckNanos > maxCheckGapNanos) {
       startNanos = nowNanos;
     }

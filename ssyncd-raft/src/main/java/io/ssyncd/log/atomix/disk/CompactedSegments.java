@@ -40,7 +40,7 @@ public final class CompactedSegments {
    * Renames and empties the segments that contain only entries before the index, just before Atomix
    * compacts them. Must be called on the Raft thread while no reader is in those segments.
    */
-  public void renameAndEmptySegmentsBeforeIndex(long index) throws IOException {
+  public void discardSegmentsBeforeIndex(long index) throws IOException {
     List<Path> renamed = new ArrayList<>();
     Path previousSegment = null;
     // Rename the oldest segment first, so that the remaining segments never have a gap.

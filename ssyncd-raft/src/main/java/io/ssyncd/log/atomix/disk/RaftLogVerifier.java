@@ -46,7 +46,7 @@ public final class RaftLogVerifier {
     try {
       LogScanResult scan = LogScanResult.scan(directory, prefix, maxEntryBytes, snapshotIndex);
       if (scan.lastIndex() < acks.acknowledgedIndex()) {
-        failIfLostEntriesWereSyncedElseWarn(scan, acks);
+        failOrWarnAboutLostAcknowledgedEntries(scan, acks);
       }
       if (scan.firstIndex() > snapshotIndex + 1) {
         throw new LogRefusedException(
@@ -83,8 +83,8 @@ public final class RaftLogVerifier {
     }
   }
 
-  private void failIfLostEntriesWereSyncedElseWarn(LogScanResult scan, AcknowledgedIndexFile acks)
-      throws LogRefusedException, IOException {
+  private void failOrWarnAboutLostAcknowledgedEntries(
+      LogScanResult scan, AcknowledgedIndexFile acks) throws LogRefusedException, IOException {
     String problem =
         String.format(
             "The Raft log in %s is readable only up to index %d, but this member has acknowledged"

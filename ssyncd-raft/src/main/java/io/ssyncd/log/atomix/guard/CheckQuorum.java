@@ -52,8 +52,7 @@ public final class CheckQuorum {
 
   public void stepDownIfQuorumLost(long now) {
     boolean isLeader = context.getRole() == RaftServer.Role.LEADER;
-    if (contactTimer.restartOnContactAndCheckTimedOut(
-        !isLeader || majorityResponds.getAsBoolean(), now)) {
+    if (contactTimer.updateAndCheckIfExpired(!isLeader || majorityResponds.getAsBoolean(), now)) {
       log.info(
           "This leader has had no response from a quorum for {} ms and is stepping down.",
           stepDownTimeout.toMillis());

@@ -69,11 +69,11 @@ public final class ElectionEligibility {
     return configurations;
   }
 
-  FollowerLogGapDetector logGapGuard() {
+  FollowerLogGapDetector followerLogGapDetector() {
     return gapGuard;
   }
 
-  CompactedEntrySkipper logPrefixGuard() {
+  CompactedEntrySkipper compactedEntrySkipper() {
     return prefixGuard;
   }
 
@@ -192,7 +192,7 @@ public final class ElectionEligibility {
         });
   }
 
-  CompletableFuture<ConfigureResponse> rollBackIfNeededAndPersistConfiguration(
+  CompletableFuture<ConfigureResponse> reconcileAndPersistRaftConfiguration(
       ConfigureRequest request, ConfigureResponse response) {
     return callOnRaftThread(
         () -> {

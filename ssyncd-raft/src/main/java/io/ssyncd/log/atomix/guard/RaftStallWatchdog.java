@@ -68,7 +68,7 @@ public final class RaftStallWatchdog {
     }
     boolean hasContactOrIsNotFollower = role != RaftServer.Role.FOLLOWER || hasLeaderContact();
     long now = System.nanoTime();
-    if (contactTimer.restartOnContactAndCheckTimedOut(hasContactOrIsNotFollower, now)
+    if (contactTimer.updateAndCheckIfExpired(hasContactOrIsNotFollower, now)
         && isAtomixStillCatchingUpAfterRestart()
         && mayStand.getAsBoolean()) {
       contactTimer.restart(now);

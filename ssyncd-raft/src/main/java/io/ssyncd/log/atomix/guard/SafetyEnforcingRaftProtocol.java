@@ -203,13 +203,13 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
 
   private CompletableFuture<AppendResponse> handleAppend(
       AppendRequest request, Function<AppendRequest, CompletableFuture<AppendResponse>> handler) {
-    if (requireElectionEligibility().logGapGuard().lacksEntriesPreceding(request)) {
+    if (requireElectionEligibility().followerLogGapDetector().lacksEntriesPreceding(request)) {
       return handler
           .apply(FollowerLogGapDetector.toEmptyHeartbeat(request))
-          .thenApply(FollowerLogGapDetector::replaceSuccessWithEmptyLogRejection);
+          .thenApply(FollowerLogGapDetector::convertToRejectionThatTriggersSnapshot);
     }
     int entriesToSkip =
-        requireElectionEligibility().logPrefixGuard().countEntriesBeforeLogStart(request);
+        requireElectionEligibility().compactedEntrySkipper().countEntriesBeforeLogStart(request);
     return handler.apply(
         entriesToSkip == 0
             ? request
@@ -246,7 +246,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
                                     .thenCompose(
                                         raftResponse ->
                                             requireElectionEligibility()
-                                                .rollBackIfNeededAndPersistConfiguration(
+                                                .reconcileAndPersistRaftConfiguration(
                                                     request, raftResponse))
                                 : failAsStaleOrIneligible())));
   }

@@ -203,7 +203,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     Channel older =
-        connectionLimiter.admitAndReturnConnectionToClose(context.channel(), handshake.from());
+        connectionLimiter.admitAndReturnEvictedConnection(context.channel(), handshake.from());
     if (older != null) {
       counters.tooManyConnections.increment();
       NettyChannels.close(older);

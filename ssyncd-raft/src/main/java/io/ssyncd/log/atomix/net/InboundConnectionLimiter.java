@@ -48,19 +48,19 @@ final class InboundConnectionLimiter {
 
   /** Registers a newly accepted connection, and evicts another one if the limit is reached. */
   void onAccepted(Channel channel) {
-    closeEvicted(addToStageAndReturnEvicted(channel, silent));
+    closeEvicted(addConnectionEvictingAnotherIfFull(channel, silent));
   }
 
   /** Moves a connection to the handshake stage when its first bytes arrive. */
   void moveToHandshakeStage(Channel channel) {
-    closeEvicted(moveToHandshakeStageAndReturnEvicted(channel));
+    closeEvicted(moveToHandshakeStageEvictingIfFull(channel));
   }
 
-  private synchronized @Nullable Channel moveToHandshakeStageAndReturnEvicted(Channel channel) {
-    return silent.remove(channel) ? addToStageAndReturnEvicted(channel, handshaking) : null;
+  private synchronized @Nullable Channel moveToHandshakeStageEvictingIfFull(Channel channel) {
+    return silent.remove(channel) ? addConnectionEvictingAnotherIfFull(channel, handshaking) : null;
   }
 
-  private synchronized @Nullable Channel addToStageAndReturnEvicted(
+  private synchronized @Nullable Channel addConnectionEvictingAnotherIfFull(
       Channel channel, List<Channel> connectionsInSameStage) {
     Channel evicted = null;
     if (connectionsInSameStage.size() == MAX_UNAUTHENTICATED_PER_STAGE) {
@@ -112,7 +112,7 @@ final class InboundConnectionLimiter {
    *     if the member now has too many, or {@code channel} itself if it was already evicted or
    *     closed
    */
-  synchronized @Nullable Channel admitAndReturnConnectionToClose(Channel channel, String member) {
+  synchronized @Nullable Channel admitAndReturnEvictedConnection(Channel channel, String member) {
     if (!handshaking.remove(channel)) {
       return channel;
     }

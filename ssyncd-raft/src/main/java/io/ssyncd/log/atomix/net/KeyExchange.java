@@ -87,7 +87,7 @@ final class KeyExchange {
     }
   }
 
-  private static byte[] readLastFieldOfExactLength(ByteBuf in, int expectedLength) {
+  private static byte[] readRemainingBytesExactly(ByteBuf in, int expectedLength) {
     if (in.readableBytes() != expectedLength) {
       throw new IllegalArgumentException(
           "the shared-key handshake ends with "
@@ -146,7 +146,7 @@ final class KeyExchange {
       byte[] nonce = peerNonce;
       if (nonce == null) {
         requireMessageType(in, NONCE);
-        byte[] receivedNonce = readLastFieldOfExactLength(in, NONCE_BYTES);
+        byte[] receivedNonce = readRemainingBytesExactly(in, NONCE_BYTES);
         peerNonce = receivedNonce;
         return encodeMessage(
             allocator,
@@ -154,7 +154,7 @@ final class KeyExchange {
             computeSharedKeyProof(key, CLIENT_PROOF_LABEL, hello, ownNonce, receivedNonce));
       }
       requireMessageType(in, PROOF);
-      byte[] receivedProof = readLastFieldOfExactLength(in, SharedKey.PROOF_BYTES);
+      byte[] receivedProof = readRemainingBytesExactly(in, SharedKey.PROOF_BYTES);
       peerAuthenticated =
           MessageDigest.isEqual(
               receivedProof,
@@ -188,7 +188,7 @@ final class KeyExchange {
               HandshakeRequest.readText(in),
               HandshakeRequest.readText(in),
               HandshakeRequest.readText(in));
-      this.peerNonce = readLastFieldOfExactLength(in, NONCE_BYTES);
+      this.peerNonce = readRemainingBytesExactly(in, NONCE_BYTES);
     }
 
     HandshakeRequest clientHandshakeRequest() {
@@ -202,7 +202,7 @@ final class KeyExchange {
     /** Returns whether the message contains a valid proof that the client has the shared key. */
     boolean verifyClientHasSharedKey(ByteBuf in) {
       requireMessageType(in, PROOF);
-      byte[] receivedProof = readLastFieldOfExactLength(in, SharedKey.PROOF_BYTES);
+      byte[] receivedProof = readRemainingBytesExactly(in, SharedKey.PROOF_BYTES);
       return MessageDigest.isEqual(
           receivedProof,
           computeSharedKeyProof(key, CLIENT_PROOF_LABEL, hello, peerNonce, ownNonce));

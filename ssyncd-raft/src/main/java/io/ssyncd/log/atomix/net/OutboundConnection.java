@@ -334,7 +334,8 @@ final class OutboundConnection {
    */
   void checkTimeouts() {
     long now = System.nanoTime();
-    boolean unresponsive = pending.failOverdueAndCheckPeerUnresponsive(now, lastContactNanos);
+    boolean unresponsive =
+        pending.expireRequestsAndCheckIfPeerIsUnresponsive(now, lastContactNanos);
     Channel dead = null;
     synchronized (lock) {
       if (unresponsive && ready) {

@@ -41,7 +41,7 @@ public final class AckRecordingDisk implements LogSyncer.FsyncTarget {
    * nothing otherwise. A startup check uses the stored index to detect lost entries. Without fsync,
    * a power failure can still lose acknowledged entries.
    */
-  public void storeLastIndexAsAckedIfFsyncDisabled() throws IOException {
+  public void storeAcknowledgedIndexIfFsyncIsDisabled() throws IOException {
     if (disk == null) {
       sync();
     }

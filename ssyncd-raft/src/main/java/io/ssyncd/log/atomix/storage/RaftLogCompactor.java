@@ -30,7 +30,7 @@ public final class RaftLogCompactor {
     for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
       moveReaderToSegmentOfNextEntry(member.getLogReader());
     }
-    compactedSegments.renameAndEmptySegmentsBeforeIndex(index);
+    compactedSegments.discardSegmentsBeforeIndex(index);
     context.getLog().compact(index);
   }
 

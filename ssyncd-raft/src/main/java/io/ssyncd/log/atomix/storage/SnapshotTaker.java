@@ -113,7 +113,7 @@ public final class SnapshotTaker {
    * Finalises a written snapshot if it is ready, or starts a new snapshot if one is due or
    * requested.
    */
-  public void finalizeWrittenSnapshotOrStartNewIfDue() {
+  public void finalizeOrStartSnapshotIfDue() {
     WrittenSnapshot pending = awaitingFinalization;
     if (pending != null) {
       if (mayFinalizeSnapshotAndCompactLog(pending)) {

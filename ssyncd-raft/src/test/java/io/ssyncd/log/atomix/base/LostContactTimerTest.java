@@ -12,7 +12,7 @@ class LostContactTimerTest {
       new LostContactTimer(Duration.ofSeconds(3), Duration.ofMillis(500), 0);
 
   private boolean isExpiredAt(boolean hadContact, long ms) {
-    return timer.restartOnContactAndCheckTimedOut(hadContact, ms * MS);
+    return timer.updateAndCheckIfExpired(hadContact, ms * MS);
   }
 
   @Test

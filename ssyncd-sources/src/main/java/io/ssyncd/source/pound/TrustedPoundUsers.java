@@ -15,13 +15,13 @@ import jnr.posix.Passwd;
  *   <li>If none is set, the daemon's own user and the user in pound.cfg.
  * </ul>
  */
-final class PoundProcessOwnerTrustCheck {
+final class TrustedPoundUsers {
   private static final POSIX POSIX = POSIXFactory.getPOSIX();
 
   private final Optional<String> user;
   private final FarmFile farm;
 
-  PoundProcessOwnerTrustCheck(Optional<String> user, FarmFile farm) {
+  TrustedPoundUsers(Optional<String> user, FarmFile farm) {
     this.user = user;
     this.farm = farm;
   }

@@ -6,10 +6,10 @@ import com.fasterxml.jackson.databind.JsonNode;
  * A JSON object in a daemon response that refers to one Pound farm, xt_recent table or nftables
  * map.
  */
-public class ScopeView extends JsonView {
+public class FarmOrTableView extends JsonView {
   private static final String SCOPE = "scope";
 
-  public ScopeView(JsonNode json) {
+  public FarmOrTableView(JsonNode json) {
     super(json);
   }
 

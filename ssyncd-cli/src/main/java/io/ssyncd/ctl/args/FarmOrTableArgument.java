@@ -9,7 +9,7 @@ import java.util.Optional;
  * Parses the command-line words that select one farm, xt_recent table or nftables map. Accepts
  * {@code FARM}, {@code TABLE}, {@code FAMILY TABLE MAP} and the legacy form {@code table TABLE}.
  */
-public final class ScopeArgument {
+public final class FarmOrTableArgument {
   public static final String DESCRIPTION =
       "Limit the command to this farm, table or map. The legacy form \"recent table NAME\" also"
           + " works.";
@@ -17,7 +17,7 @@ public final class ScopeArgument {
   /** An nftables map is identified by three words: family, table and map name. */
   private static final int MAP_WORDS = 3;
 
-  private ScopeArgument() {}
+  private FarmOrTableArgument() {}
 
   public static Optional<String> parseFarmTableOrMapName(List<String> words, String kind)
       throws ControlException {
@@ -31,7 +31,7 @@ public final class ScopeArgument {
         words.size() == 2 && words.get(0).equals("table") && !kind.equals(RecordKindArgument.HTTP);
     if ((words.size() > 1 && !legacyForm)
         || kind.equals(RecordKindArgument.KindOrAllArgument.ALL)
-        || kind.equals(RecordKindArgument.KindOrModeKeywordArgument.MODE)) {
+        || kind.equals(RecordKindArgument.ShowCommandArgument.MODE)) {
       throw new ControlException(
           ExitCode.USAGE,
           "usage",

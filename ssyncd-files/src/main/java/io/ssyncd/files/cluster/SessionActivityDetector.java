@@ -11,7 +11,7 @@ import java.util.function.LongSupplier;
  * because the log index also advances for entries that contain no records. Thread-safe, and cheap
  * to call often.
  */
-final class RecentRecordChangeDetector implements BooleanSupplier {
+final class SessionActivityDetector implements BooleanSupplier {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
   private static final Duration ACTIVITY_WINDOW = Duration.ofSeconds(1);
 
@@ -21,7 +21,7 @@ final class RecentRecordChangeDetector implements BooleanSupplier {
   private long polledNanos;
   private long changedNanos;
 
-  RecentRecordChangeDetector(TableView table, LongSupplier nanoClock) {
+  SessionActivityDetector(TableView table, LongSupplier nanoClock) {
     this.table = table;
     this.nanoClock = nanoClock;
     this.changedNanos = nanoClock.getAsLong() - ACTIVITY_WINDOW.toNanos();

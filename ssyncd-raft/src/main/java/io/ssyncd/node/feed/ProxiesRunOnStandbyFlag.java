@@ -13,9 +13,9 @@ import org.slf4j.LoggerFactory;
  * the file, a proxy that fails to start at boot is reported as a fault. Without it, ssyncd would
  * assume that the proxy is deliberately started only when the host becomes leader.
  */
-public final class StandbyProxyMarker {
+public final class ProxiesRunOnStandbyFlag {
 
-  private static final Logger log = LoggerFactory.getLogger(StandbyProxyMarker.class);
+  private static final Logger log = LoggerFactory.getLogger(ProxiesRunOnStandbyFlag.class);
 
   private final Path file;
   private final Executor writer;
@@ -26,7 +26,7 @@ public final class StandbyProxyMarker {
    *
    * @param writer writes the file, so that the node thread does not wait for the disk
    */
-  public StandbyProxyMarker(Path dataDirectory, Executor writer) {
+  public ProxiesRunOnStandbyFlag(Path dataDirectory, Executor writer) {
     this.file = dataDirectory.resolve("proxies-run-on-standby");
     this.writer = writer;
     this.set = Files.exists(file);
@@ -40,7 +40,7 @@ public final class StandbyProxyMarker {
    * Records that this host's proxies also run while the host is a standby, and writes the marker
    * file asynchronously. Called on the node thread.
    */
-  void markProxiesAsExpectedToRunOnStandby() {
+  void rememberThatProxiesRunOnStandby() {
     if (!set) {
       set = true;
       writer.execute(this::writeMarkerFile);

@@ -9,14 +9,14 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class RecentRecordChangeDetectorTest {
+class SessionActivityDetectorTest {
   @Test
   void reportsRecentChangeForOneSecondAfterSessionIsAdded(@TempDir Path directory)
       throws Exception {
     try (FilesCluster cluster = new FilesCluster(directory, false, "a").start()) {
       AtomicLong nanos = new AtomicLong();
-      RecentRecordChangeDetector traffic =
-          new RecentRecordChangeDetector(cluster.nodes.node("a").table(), nanos::get);
+      SessionActivityDetector traffic =
+          new SessionActivityDetector(cluster.nodes.node("a").table(), nanos::get);
       cluster.editAndPublish("a", "main", "one");
       assertThat(traffic.getAsBoolean()).isFalse();
 

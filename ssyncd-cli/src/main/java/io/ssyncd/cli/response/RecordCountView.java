@@ -4,10 +4,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
 /** A record count in the responses to {@code count} and {@code import}. */
-public final class RecordCountItem extends ScopeView {
+public final class RecordCountView extends FarmOrTableView {
   private static final String SERVICES = "services";
 
-  public RecordCountItem(JsonNode json) {
+  public RecordCountView(JsonNode json) {
     super(json);
   }
 
@@ -20,7 +20,7 @@ public final class RecordCountItem extends ScopeView {
   }
 
   /** Returns one session count for each Pound service of the farm. */
-  public List<RecordCountItem> countsPerService() {
-    return mapArrayElements(field(SERVICES), RecordCountItem::new);
+  public List<RecordCountView> countsPerService() {
+    return mapArrayElements(field(SERVICES), RecordCountView::new);
   }
 }
