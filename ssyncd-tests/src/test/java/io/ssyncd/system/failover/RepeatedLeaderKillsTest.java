@@ -49,7 +49,9 @@ class RepeatedLeaderKillsTest {
         leader.pound("f1").kill();
 
         DaemonMember successor = cluster.awaitLeader();
-        assertThat(keys(successor)).as("round %d", round).containsAll(replicatedSessions);
+        Set<String> lost = new HashSet<>(replicatedSessions);
+        keys(successor).forEach(lost::remove);
+        assertThat(lost).as("sessions lost in round %d", round).isEmpty();
         leader.pound("f1").start();
         leader.start();
         cluster.awaitSameReplicatedStateOnRunningMembers();
