@@ -175,10 +175,8 @@ public record NodeConfig(
     }
 
     /**
-     * Returns the minimum interval between two standby sync writes for the given record kind. The
-     * interval applies separately to each farm, or group of tables or maps. The default is one
-     * second.
-     */
+ * Returns how long a follower waits between two writes of replicated records to its own proxy or kernel. Each farm is timed separately. The default is one second.
+ */
     public Duration pause(Kind kind) {
       return pauses.getOrDefault(kind, Duration.ofSeconds(1));
     }

@@ -92,7 +92,7 @@ public final class SavedTableReader {
     }
     int more = from.readU8("flag that says whether another block of records follows");
     if (more == 0) {
-      verifyChecksumRecordCountsAndDigest();
+      verifyFileIntegrity();
       return List.of();
     }
     if (more != 1) {
@@ -135,7 +135,7 @@ public final class SavedTableReader {
     return records;
   }
 
-  private void verifyChecksumRecordCountsAndDigest() throws IOException {
+  private void verifyFileIntegrity() throws IOException {
     from.verifyChecksumAndEndOfInput();
     for (Kind kind : Kind.values()) {
       long count = recordsReadByKind.getOrDefault(kind, 0L);

@@ -73,7 +73,7 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void poundAppendsGarbageToUnterminatedKeyOfCapturedWriteFrame() throws IOException {
+  void poundAppendsGarbageToSessionKeyThatLacksNulTerminator() throws IOException {
     SyncFrame session = only(writeAndDump(ProtocolCaptures.readCapture("33")));
 
     assertThat(session.keyText()).startsWith("x".repeat(24)).hasSizeGreaterThan(24);

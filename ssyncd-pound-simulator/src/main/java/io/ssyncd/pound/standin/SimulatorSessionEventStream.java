@@ -12,12 +12,8 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The simulator's single stream of session events, which behaves as in Pound 2.8a.15 ({@code
- * notify}, {@code send_action}). Events go to the most recently accepted connection. SYNC_REQUEST
- * enables them, and every new connection disables them. Closing any connection resets the
- * connection counter to zero, which also stops events. A failed send disables them until the worker
- * restarts.
- *
+ * Sends session events to the most recently accepted connection, as Pound 2.8a.15 does in {@code notify} and {@code send_action}.
+ * <p>A SYNC_REQUEST starts the events. They stop in these cases: <ul><li>Another connection is accepted. <li>Any connection is closed. <li>A send fails. The events then stay off until the simulator restarts.</ul>
  * <p>Thread-safe. A send blocks while the client is not reading.
  */
 final class SimulatorSessionEventStream implements SimulatorEventSender {

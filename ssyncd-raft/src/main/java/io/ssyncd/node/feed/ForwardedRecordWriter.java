@@ -161,7 +161,7 @@ final class ForwardedRecordWriter {
     try {
       endpoint
           .sink()
-          .writeForwardedRecords(writeParametersFor(keys), currentRecords(keys, endpoint));
+          .writeForwardedRecords(writeParametersFor(keys), lookUpReplicatedRecords(keys, endpoint));
     } catch (FencedException e) {
       throw new IOException(e.getMessage(), e);
     }
@@ -177,7 +177,7 @@ final class ForwardedRecordWriter {
    * Returns the current replicated records with the given keys. Called just before a write, so that
    * records deleted since they were queued are left out.
    */
-  private List<SessionRecord> currentRecords(Set<SessionKey> keys, HostRecords keyAliasLookup) {
+  private List<SessionRecord> lookUpReplicatedRecords(Set<SessionKey> keys, HostRecords keyAliasLookup) {
     return keys.stream()
         .map(key -> findReplicatedRecordByKeyOrAlias(key, keyAliasLookup))
         .filter(Objects::nonNull)

@@ -14,9 +14,8 @@ import java.time.Duration;
  */
 final class ForwardedSessionWriteThrottle {
   /**
-   * The length of one time window in which forwarded sessions may be written to a busy Pound. A
-   * window is long enough to write all sessions that are forwarded during a handover.
-   */
+ * How long the leader may write sessions received from standbys to its Pound while that Pound is under load. Further writes wait until {@link #PERIOD} has passed. This time is enough for all sessions that standbys create during a handover.
+ */
   static final Duration WINDOW = Duration.ofSeconds(10);
 
   /**

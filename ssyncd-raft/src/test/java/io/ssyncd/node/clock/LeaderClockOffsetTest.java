@@ -153,7 +153,7 @@ class LeaderClockOffsetTest {
    * so no single offset fits both.
    */
   @Test
-  void offsetDoesNotFollowJumpOfLeadersClock() {
+  void measuredOffsetStaysUnchangedWhenLeadersClockJumps() {
     observeIngestingLeader("a", Duration.ZERO);
     advanceClocks(Duration.ofSeconds(1));
     observeIngestingLeader("a", Duration.ofHours(1));

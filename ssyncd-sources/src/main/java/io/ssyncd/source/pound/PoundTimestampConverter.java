@@ -119,13 +119,9 @@ public final class PoundTimestampConverter {
   }
 
   /**
-   * Records that all sessions were rewritten to Pound, which compensates for all earlier forward
-   * steps of the wall clock.
-   *
-   * @param clockOffsetBeforeWriteMs the value of {@link #clockOffsetMs} when the rewrite started.
-   *     Using the value from the start ensures that a clock step during the rewrite is still
-   *     detected.
-   */
+ * Marks all earlier forward steps of the wall clock as handled. Call this after writing all sessions to Pound again, because that write corrects their timestamps.
+ * @param clockOffsetBeforeWriteMs the value of {@link #clockOffsetMs} when the write started, so that a step during the write is still detected
+ */
   public synchronized void resetClockStepDetection(long clockOffsetBeforeWriteMs) {
     lowestOffsetMs = clockOffsetBeforeWriteMs;
   }
