@@ -51,7 +51,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class ReleasedSettingsTest {
   private static final String ALL = "io.ssyncd.testkit.release.EarlierReleases#allVersions";
   private static final String RECORDED =
-      "io.ssyncd.testkit.release.EarlierReleases#releasesWithBaselineData";
+      "io.ssyncd.testkit.release.EarlierReleases#releasesWithRecordedTestData";
   private static final Feed MAPS = new Feed(Kind.NFT, Feed.ALL_TABLES);
 
   @TempDir static Path etc;

@@ -179,7 +179,7 @@ final class ForwardedRecordWriter {
    */
   private List<SessionRecord> lookUpReplicatedRecords(Set<SessionKey> keys, HostRecords keyAliasLookup) {
     return keys.stream()
-        .map(key -> findReplicatedRecordByKeyOrAlias(key, keyAliasLookup))
+        .map(key -> findRecordInEitherKeyFormat(key, keyAliasLookup))
         .filter(Objects::nonNull)
         .toList();
   }
@@ -192,7 +192,7 @@ final class ForwardedRecordWriter {
    * therefore looked up. A conversion adds the new key before it deletes the old one, so one of the
    * two lookups finds the record.
    */
-  private @Nullable SessionRecord findReplicatedRecordByKeyOrAlias(
+  private @Nullable SessionRecord findRecordInEitherKeyFormat(
       SessionKey key, HostRecords keyAliasLookup) {
     SessionRecord record = table.get(key);
     return record != null ? record : keyAliasLookup.other(key, table);

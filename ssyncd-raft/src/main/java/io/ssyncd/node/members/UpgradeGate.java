@@ -174,7 +174,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
         formatCode ->
             inGracePeriod && formatCode == LABELS
                     || !isLeader
-                    || !doesLeaderWantToProposeFormat(formatCode)
+                    || !isEntryFormatNeededByLeader(formatCode)
                     || mayProposeEntriesOfFormat(formatCode)
                 ? members.membersKnownNotToSupportLogFormat(formatCode)
                 : members.membersNotKnownToSupportLogFormat(formatCode);
@@ -186,7 +186,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
         .toList();
   }
 
-  private synchronized boolean doesLeaderWantToProposeFormat(int formatCode) {
+  private synchronized boolean isEntryFormatNeededByLeader(int formatCode) {
     return formatCode == LABELS || cachedChecks.containsKey(formatCode);
   }
 }

@@ -146,11 +146,11 @@ public final class NftSink implements SessionSink {
     for (Map.Entry<Scope, List<SessionRecord>> each : byMap.entrySet()) {
       int unused =
           maps.runWithConnectionLocked(
-              in -> writeOnlyGivenRecordsToMap(order, in, each.getKey(), each.getValue()));
+              in -> addOrUpdateMapElements(order, in, each.getKey(), each.getValue()));
     }
   }
 
-  private int writeOnlyGivenRecordsToMap(
+  private int addOrUpdateMapElements(
       WriteOrder order, NftMaps kernelMaps, Scope scope, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
     MapShape map = kernelMaps.find(scope.name()).orElse(null);

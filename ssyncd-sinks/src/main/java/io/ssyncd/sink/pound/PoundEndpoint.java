@@ -352,7 +352,7 @@ public final class PoundEndpoint implements Endpoint {
    *     value
    */
   private Readiness scanForSessionsPoundWouldRefuse(TableView replicatedState) {
-    unmappableSessions.rescanIfPoundMayRefuseSessions(replicatedState);
+    unmappableSessions.recountUnrestorableSessionsIfDue(replicatedState);
     return Readiness.READY;
   }
 

@@ -163,7 +163,7 @@ final class UnrestorablePoundSessionDetector {
    * Determines whether the running Pound would accept the replicated sessions. Only one thread may
    * call this method.
    */
-  void rescanIfPoundMayRefuseSessions(TableView replicatedState) {
+  void recountUnrestorableSessionsIfDue(TableView replicatedState) {
     PoundFarm farm = link.farm().running();
     Optional<String> leaders = leadersDigest;
     LastSessionScanInputs inputs =

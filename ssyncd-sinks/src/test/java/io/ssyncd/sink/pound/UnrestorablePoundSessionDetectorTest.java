@@ -44,7 +44,7 @@ class UnrestorablePoundSessionDetectorTest extends PoundFixture {
   }
 
   private Readiness checkReadiness() {
-    unmappable.rescanIfPoundMayRefuseSessions(table);
+    unmappable.recountUnrestorableSessionsIfDue(table);
     return unmappable.readiness();
   }
 

@@ -65,7 +65,7 @@ class NftEntryTest {
    * the remaining time is used.
    */
   @Test
-  void lifetimeEqualsTheTimeoutUnlessElementExpiresLater() {
+  void recordLifetimeIsTheLongerOfTimeoutAndRemainingTime() {
     assertThat(NftEntry.of(CLIENTS, element(1, 0, NOW + 1), NOW).lifeMs()).isEqualTo(120_000);
     assertThat(NftEntry.of(CLIENTS, element(1, 9_000, NOW + 1), NOW).lifeMs()).isEqualTo(9_000);
     assertThat(NftEntry.of(CLIENTS, element(1, 0, NOW + 200_500), NOW).lifeMs()).isEqualTo(201_000);

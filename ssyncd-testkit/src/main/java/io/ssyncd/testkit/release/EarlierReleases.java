@@ -16,12 +16,12 @@ public final class EarlierReleases {
   /**
    * Returns the releases whose data was recorded by {@code scripts/record-baseline}, oldest first.
    */
-  public static List<String> releasesWithBaselineData() {
+  public static List<String> releasesWithRecordedTestData() {
     return List.of("1.0.0");
   }
 
   /** Returns all releases, oldest first. */
   public static List<String> allVersions() {
-    return Stream.concat(Stream.of(FIRST), releasesWithBaselineData().stream()).toList();
+    return Stream.concat(Stream.of(FIRST), releasesWithRecordedTestData().stream()).toList();
   }
 }

@@ -16,7 +16,7 @@
  *       UpgradeTestDataRecorder} and {@code WireSamples}.
  *   <li>As root, run {@code scripts/record-baseline VERSION}. The script builds the release and
  *       records the baseline with that build.
- *   <li>Add the version to {@link EarlierReleases#releasesWithBaselineData} and {@code
+ *   <li>Add the version to {@link EarlierReleases#releasesWithRecordedTestData} and {@code
  *       ReleasedBytesTest.releases()}. {@code ReleasedSettingsTest} then lists any key that the
  *       files of step 2 lack.
  * </ol>

@@ -82,7 +82,7 @@ class ReleasedLogTest {
   }
 
   @ParameterizedTest
-  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesWithBaselineData")
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesWithRecordedTestData")
   void readsExpectedRecordsFromSnapshotFileOfEarlierRelease(String release) throws IOException {
     ReleasedDataArchive released = RELEASES.get(release);
     assertThat(savedRecords(released))

@@ -81,7 +81,7 @@ class ReleasedClusterTest {
   }
 
   @ParameterizedTest
-  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesWithBaselineData")
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesWithRecordedTestData")
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
   void currentBuildServesAllDataStoredByAnEarlierRelease(String release) throws Exception {
     for (OptionalReplicationFeature feature : OptionalReplicationFeature.values()) {
