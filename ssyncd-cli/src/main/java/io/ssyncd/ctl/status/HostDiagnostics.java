@@ -141,6 +141,10 @@ final class HostDiagnostics {
    */
   private static String decodeCompleteLines(byte[] tail) {
     String text = new String(tail, StandardCharsets.UTF_8);
-    return tail.length < MAX_BYTES ? text : text.substring(text.indexOf('\n') + 1);
+    if (tail.length < MAX_BYTES) {
+      return text;
+    }
+    int firstLineEnd = text.indexOf('\n');
+    return firstLineEnd < 0 ? "" : text.substring(firstLineEnd + 1);
   }
 }

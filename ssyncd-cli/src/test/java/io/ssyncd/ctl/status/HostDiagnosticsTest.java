@@ -33,5 +33,8 @@ class HostDiagnosticsTest {
     Files.writeString(log, "x".repeat(HostDiagnostics.MAX_BYTES) + " secret\nnewest\n");
 
     assertThat(HostDiagnostics.readTail(log)).isEqualTo("newest\n");
+
+    Files.writeString(log, "x".repeat(HostDiagnostics.MAX_BYTES) + " secret");
+    assertThat(HostDiagnostics.readTail(log)).isEmpty();
   }
 }
