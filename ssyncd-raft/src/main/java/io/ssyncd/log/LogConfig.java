@@ -97,8 +97,8 @@ public record LogConfig(
   }
 
   /**
- * Creates a configuration without TLS that accepts connections only from the members' addresses.
- */
+   * Creates a configuration without TLS that accepts connections only from the members' addresses.
+   */
   public LogConfig(
       String member,
       Path directory,

@@ -115,8 +115,8 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * method must not block or iterate over the records. Its result must reflect a change on the host
    * within about two seconds.
    *
-   * <p>An endpoint without a readiness check counts as ready, unless it is a proxy. A proxy must
-   * also be connected, send session events, and accept all replicated records.
+   * <p>If the result is empty, a kernel endpoint counts as ready. A proxy endpoint then counts as
+   * ready while it is connected, sends session events, and accepts all replicated records.
    *
    * @param table the replicated records
    * @return the readiness, or empty if this endpoint has no readiness check

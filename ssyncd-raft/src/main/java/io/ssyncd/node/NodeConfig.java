@@ -175,8 +175,10 @@ public record NodeConfig(
     }
 
     /**
- * Returns how long a follower waits between two writes of replicated records to its own proxy or kernel. Each farm is timed separately. The default is one second.
- */
+     * Returns how long a follower waits between two writes of replicated records to its own proxy
+     * or kernel. Each farm has its own timer. All xt_recent tables share one, and so do all
+     * nftables maps. The default is one second.
+     */
     public Duration pause(Kind kind) {
       return pauses.getOrDefault(kind, Duration.ofSeconds(1));
     }

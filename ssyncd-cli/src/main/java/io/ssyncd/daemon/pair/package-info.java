@@ -4,10 +4,10 @@
  * determined automatically and saved in the data directory. Start with {@link PairModeStartup};
  * {@code docs/internals/design/pair-mode.md} explains the design.
  *
- * <p>A JVM cannot fork, so the daemonise flag {@code -d} starts the daemon as a second process. The first process exits when the control socket responds with the pid of the second.
+ * <p>A JVM cannot fork, so the daemonise flag {@code -d} starts the daemon as a second process. The
+ * first process exits when the control socket responds with the pid of the second.
  *
- * <p>Members are named after their hosts, with the suffix {@code -2}
- * if the name is taken.
+ * <p>Members are named after their hosts, with the suffix {@code -2} if the name is taken.
  *
  * <p>{@code -M} gives the cluster a new name and makes this daemon its only member. The new name is
  * stored before the membership is reset, so a crash between the two steps is safe.

@@ -109,18 +109,13 @@ final class DatasetReplicaUpdater {
           catalogue.liveMember() + " has no complete snapshot of the dataset to send");
     }
     DatasetCatalogue now = cluster.requireCatalogue(local.name);
-    if (now.epoch()
-        == catalogue
-            // Skip pruning if the leader changed during the transfer. The new leader may have
-            // discarded the snapshot that was just pulled, so the older snapshots may still be
-            // needed.
-            .epoch()) {
+    // Skip pruning if the leader changed during the transfer. The new leader may have discarded the
+    // snapshot that was just pulled, so the older snapshots may still be needed.
+    if (now.epoch() == catalogue.epoch()) {
       local.pruneObsoleteSnapshots(now, heldGeneration);
-      if (mode
-          == DatasetSyncUrgency
-              // Delete an old snapshot if free space is below data.min-free. Do so even if nothing
-              // was pulled, because another dataset may need the space.
-              .ROUTINE) {
+      // In periodic replication, check data.min-free even if nothing was pulled, because another
+      // dataset may need the space. If space is low, the check deletes one old snapshot and throws.
+      if (mode == DatasetSyncUrgency.ROUTINE) {
         local.requireFreeSpace(now, cluster::isReachableNonWitness);
       }
     }

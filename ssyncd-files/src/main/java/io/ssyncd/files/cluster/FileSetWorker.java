@@ -372,12 +372,10 @@ final class FileSetWorker implements AutoCloseable {
                   ? "the files cannot be read: "
                   : "edits cannot be published: ")
               + SharedFileSetDependencies.errorMessage(e);
-      if (depth
-          == ScanDepth
-              // Advance the time of the last full scan even though this scan failed. Otherwise the
-              // member that requested the scan would keep waiting, because it reads the result only
-              // after that time has advanced.
-              .ALL_FILES) {
+      // Advance the time of the last full scan even though this scan failed. Otherwise the member
+      // that requested the scan would keep waiting, because it reads the result only after that
+      // time has advanced.
+      if (depth == ScanDepth.ALL_FILES) {
         lastFullScanManifest = null;
         readMs = now;
       }

@@ -101,8 +101,10 @@ final class LocallyProposedVersions {
   }
 
   /**
- * Forgets the versions that this member has proposed. Call this after installing a version, because all earlier local edits are then either published or saved as conflict copies. {@link #wasCreatedByWithdrawnProposal} is not affected.
- */
+   * Forgets the versions that this member has proposed. Call this after installing a version,
+   * because all earlier local edits are then either published or saved as conflict copies. {@link
+   * #wasCreatedByWithdrawnProposal} is not affected.
+   */
   void clear() {
     sourceByProposal.clear();
   }

@@ -197,7 +197,8 @@ final class ConflictCopies {
 
   /**
    * Removes all conflict copies (backups of overwritten local edits) from the list that operators
-   * are warned about. The copies stay on disk until {@link #deleteOldDismissedCopies} deletes them.
+   * are warned about. The copies stay on disk until {@link #pruneCopiesDismissedByOperator} deletes
+   * them.
    */
   void dismissAllCopies() throws IOException {
     records.remove(records.listConflicts());
@@ -335,7 +336,7 @@ final class ConflictCopies {
    * directory with a copy that no operator has dismissed yet. Of the other directories, keeps the
    * newest {@code dismissedDirectoriesToKeep}.
    */
-  void deleteOldDismissedCopies(int dismissedDirectoriesToKeep) throws IOException {
+  void pruneCopiesDismissedByOperator(int dismissedDirectoriesToKeep) throws IOException {
     Set<Long> reported = new HashSet<>();
     records.listConflicts().forEach(each -> reported.add(each.overwritingVersion()));
     List<Path> found =

@@ -131,11 +131,9 @@ final class FileOwnerResolver {
   static Set<PosixFilePermission> toPosixPermissions(int mode) {
     Set<PosixFilePermission> all = EnumSet.noneOf(PosixFilePermission.class);
     int bit = 0400;
-    for (PosixFilePermission each :
-        PosixFilePermission
-            // The PosixFilePermission constants are declared in the order of the mode bits,
-            // starting with the owner's read bit (0400).
-            .values()) {
+    // The PosixFilePermission constants are declared in the order of the mode bits, starting with
+    // the owner's read bit (0400).
+    for (PosixFilePermission each : PosixFilePermission.values()) {
       if ((mode & bit) != 0) {
         all.add(each);
       }

@@ -230,7 +230,7 @@ final class JournaledVersionInstaller {
     history.recordLocalEditsAndDeletions(incoming, merged.byPath());
     Files.deleteIfExists(planFile);
     staged.deleteStagingDirectories();
-    conflictCopies.deleteOldDismissedCopies(set.keep());
+    conflictCopies.pruneCopiesDismissedByOperator(set.keep());
     return update.hasSavedConflictCopies();
   }
 

@@ -323,12 +323,9 @@ final class LiveDirectoryUpdate {
     }
     if (current != null) {
       saveConflictCopyIfEdited(path, current);
-    } else if (found != null
-        && found.type()
-            == entry
-                // A user deleted the file after the scan. Installing the version restores the file,
-                // so report that the user's deletion was undone.
-                .type()) {
+    } else if (found != null && found.type() == entry.type()) {
+      // A user deleted the file after the scan. Installing the version restores the file,
+      // so report that the user's deletion was undone.
       conflictCopies.recordRevertedDeletionsAndMetadataEdits(
           Map.of(path, RevertedLocalChanges.DELETED),
           chooseConflictCopyCause(null),

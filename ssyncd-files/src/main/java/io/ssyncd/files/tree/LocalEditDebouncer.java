@@ -140,10 +140,10 @@ final class LocalEditDebouncer {
   }
 
   /**
-   * Returns whether a changing path has delayed other edits for long enough, so that they may be
-   * published without it.
+   * Returns whether a file that keeps being modified has delayed the other edits for long enough.
+   * Those edits may then be published without that file.
    */
-  boolean canPublishWithoutChangingPath(String path) {
+  boolean maySkipFileThatKeepsChanging(String path) {
     return continuouslyChanging || isPathOrAncestorContinuouslyChanging(path);
   }
 
@@ -156,7 +156,7 @@ final class LocalEditDebouncer {
    * and the leader would roll the version back.
    */
   boolean mayStopWaitingForPathToSettle(String path) {
-    return canPublishWithoutChangingPath(path)
+    return maySkipFileThatKeepsChanging(path)
         || (holding && nanoClock.getAsLong() - holdStartNanos >= MIN_HOLD_LIMIT.toNanos());
   }
 
@@ -173,7 +173,7 @@ final class LocalEditDebouncer {
             entry.type() == Type.DIRECTORY
                 ? lastChangeNanos.containsKey(path) && !published.contains(path)
                 : lastChangeNanos.containsKey(path) || scanResult.hasChangedRecently(path, settle);
-        if (changed && canPublishWithoutChangingPath(path)) {
+        if (changed && maySkipFileThatKeepsChanging(path)) {
           changing.add(path);
         }
       }
@@ -193,7 +193,7 @@ final class LocalEditDebouncer {
       for (TreeEntry entry : publishedManifest.entries()) {
         String path = entry.path();
         if (!scanResult.entries.containsKey(path)
-            && canPublishWithoutChangingPath(path)
+            && maySkipFileThatKeepsChanging(path)
             && (eventsLost || PublishableTree.isAtOrBelow(lastChangeNanos.keySet(), path))) {
           deleted.add(path);
         }

@@ -65,7 +65,7 @@ final class PublishableTreeBuilder {
           new HashSet<>(debouncer.findPathsStillChanging(found, live.manifest()));
       PublishableTree snapshot = new PublishableTree(found, live, unstablePaths);
       awaited =
-          findFilesWhoseWritersDelayPublishing(found, debouncer::canPublishWithoutChangingPath);
+          findFilesWhoseWritersDelayPublishing(found, debouncer::maySkipFileThatKeepsChanging);
       List<UnpublishablePath> report = new ArrayList<>(snapshot.pathsLeftUnpublished());
       report.removeAll(new HashSet<>(awaited));
       report.stream()

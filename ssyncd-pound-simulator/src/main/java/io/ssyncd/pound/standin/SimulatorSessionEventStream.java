@@ -12,8 +12,17 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends session events to the most recently accepted connection, as Pound 2.8a.15 does in {@code notify} and {@code send_action}.
- * <p>A SYNC_REQUEST starts the events. They stop in these cases: <ul><li>Another connection is accepted. <li>Any connection is closed. <li>A send fails. The events then stay off until the simulator restarts.</ul>
+ * Sends session events to the most recently accepted connection, as Pound 2.8a.15 does in {@code
+ * notify} and {@code send_action}.
+ *
+ * <p>A SYNC_REQUEST starts the events. They stop in these cases:
+ *
+ * <ul>
+ *   <li>Another connection is accepted.
+ *   <li>Any connection is closed.
+ *   <li>A send fails. The events then stay off until the simulated worker process restarts.
+ * </ul>
+ *
  * <p>Thread-safe. A send blocks while the client is not reading.
  */
 final class SimulatorSessionEventStream implements SimulatorEventSender {

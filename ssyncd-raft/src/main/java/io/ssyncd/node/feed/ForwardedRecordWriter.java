@@ -161,14 +161,14 @@ final class ForwardedRecordWriter {
     try {
       endpoint
           .sink()
-          .writeForwardedRecords(writeParametersFor(keys), lookUpReplicatedRecords(keys, endpoint));
+          .writeForwardedRecords(createWriteOrder(keys), lookUpReplicatedRecords(keys, endpoint));
     } catch (FencedException e) {
       throw new IOException(e.getMessage(), e);
     }
     return Duration.ofNanos(System.nanoTime() - began);
   }
 
-  private WriteOrder writeParametersFor(Set<SessionKey> keys) {
+  private WriteOrder createWriteOrder(Set<SessionKey> keys) {
     Set<Scope> scopes = keys.stream().map(SessionKey::scope).collect(Collectors.toSet());
     return WriteOrder.ofStandbySyncToPossiblyActiveProxy(table, scopes, leaderTerm);
   }
@@ -177,7 +177,8 @@ final class ForwardedRecordWriter {
    * Returns the current replicated records with the given keys. Called just before a write, so that
    * records deleted since they were queued are left out.
    */
-  private List<SessionRecord> lookUpReplicatedRecords(Set<SessionKey> keys, HostRecords keyAliasLookup) {
+  private List<SessionRecord> lookUpReplicatedRecords(
+      Set<SessionKey> keys, HostRecords keyAliasLookup) {
     return keys.stream()
         .map(key -> findRecordInEitherKeyFormat(key, keyAliasLookup))
         .filter(Objects::nonNull)

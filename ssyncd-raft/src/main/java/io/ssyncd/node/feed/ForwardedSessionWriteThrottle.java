@@ -14,8 +14,10 @@ import java.time.Duration;
  */
 final class ForwardedSessionWriteThrottle {
   /**
- * How long the leader may write sessions received from standbys to its Pound while that Pound is under load. Further writes wait until {@link #PERIOD} has passed. This time is enough for all sessions that standbys create during a handover.
- */
+   * How long the leader may write sessions received from standbys to its Pound while that Pound is
+   * under load. Further writes wait until {@link #PERIOD} has passed since this window began. One
+   * window is enough for all sessions that standbys create during a handover.
+   */
   static final Duration WINDOW = Duration.ofSeconds(10);
 
   /**

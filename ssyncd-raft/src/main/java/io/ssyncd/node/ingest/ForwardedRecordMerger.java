@@ -12,9 +12,9 @@ import java.util.concurrent.CompletableFuture;
  * Raft log. It does the same for records created on this member before it began to replicate as the
  * leader. The leader has one instance per term. Thread-safe.
  *
- * <p>A record is dropped if the cluster already has a newer version of it. That check runs when the record is added to a batch, because all earlier
- * batches have been applied by then. These records come first
- * in a batch, so that the leader's own changes to the same keys overwrite them.
+ * <p>A record is dropped if the cluster already has a newer version of it. That check runs when the
+ * record is added to a batch, because all earlier batches have been applied by then. These records
+ * come first in a batch, so that the leader's own changes to the same keys overwrite them.
  */
 public final class ForwardedRecordMerger {
   private final IngestBatcher ingest;

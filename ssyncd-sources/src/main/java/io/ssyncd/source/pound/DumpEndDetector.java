@@ -118,7 +118,7 @@ final class DumpEndDetector {
     return result;
   }
 
-  /** Counts one client session that Pound has sent as part of the running dump. */
+  /** Counts a frame that adds or deletes a client session and that arrives during the dump. */
   void onSessionFrame() {
     frames++;
   }

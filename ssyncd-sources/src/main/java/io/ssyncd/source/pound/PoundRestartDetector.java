@@ -21,10 +21,9 @@ final class PoundRestartDetector {
    */
   void chooseExpectedPoundProcess(
       @Nullable PeerProcess connectedProcess, @Nullable PeerProcess lastWrittenProcess) {
-    // The baseline is normally the Pound process to which ssyncd last wrote the replicated
-    // sessions. If the restart that created the connected process was already reported, use the
-    // connected process instead, even if writing to it failed. Otherwise that restart would be
-    // reported twice.
+    // Normally expect the Pound process to which ssyncd last wrote the replicated sessions. If
+    // Pound has restarted since then and that was already reported, expect the new process instead,
+    // even if writing to it failed. Otherwise the restart would be reported twice.
     boolean alreadyReported =
         connectedProcess != null && connectedProcess.equals(reportedAsReplacement);
     bound = lastWrittenProcess == null || alreadyReported ? connectedProcess : lastWrittenProcess;

@@ -119,9 +119,12 @@ public final class PoundTimestampConverter {
   }
 
   /**
- * Marks all earlier forward steps of the wall clock as handled. Call this after writing all sessions to Pound again, because that write corrects their timestamps.
- * @param clockOffsetBeforeWriteMs the value of {@link #clockOffsetMs} when the write started, so that a step during the write is still detected
- */
+   * Marks all earlier forward steps of the wall clock as handled. Call this after writing all
+   * sessions to Pound again, because that write corrects their timestamps.
+   *
+   * @param clockOffsetBeforeWriteMs the value of {@link #clockOffsetMs} when the write started, so
+   *     that a step during the write is still detected
+   */
   public synchronized void resetClockStepDetection(long clockOffsetBeforeWriteMs) {
     lowestOffsetMs = clockOffsetBeforeWriteMs;
   }

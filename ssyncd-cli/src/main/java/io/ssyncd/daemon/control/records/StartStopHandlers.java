@@ -41,13 +41,13 @@ public final class StartStopHandlers {
       throw new IllegalArgumentException(
           "a farm name must not contain control characters: " + UntrustedText.quote(feed.name()));
     }
-    commitStartOrStopAndReply(new Operation.StartFeed(feed), feed.kind(), reply);
+    startOrStopReplicationAndReply(new Operation.StartFeed(feed), feed.kind(), reply);
   }
 
   private void handleStopReplication(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     Feed feed = new ConfiguredRecordKinds(node.kinds()).parseFarmOrKernelRecordKind(request);
-    commitStartOrStopAndReply(new Operation.StopFeed(feed), feed.kind(), reply);
+    startOrStopReplicationAndReply(new Operation.StopFeed(feed), feed.kind(), reply);
   }
 
   /**
@@ -57,7 +57,7 @@ public final class StartStopHandlers {
    * record kind was running before the request. ssyncdctl uses the field to print the same message
    * as the legacy C++ tool.
    */
-  private void commitStartOrStopAndReply(Operation operation, Kind kind, ControlResponse reply)
+  private void startOrStopReplicationAndReply(Operation operation, Kind kind, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     // Use the replicated state to find out whether this record kind is already being replicated.
     // Checking the local connections to Pound and the kernel would be unreliable, because they open

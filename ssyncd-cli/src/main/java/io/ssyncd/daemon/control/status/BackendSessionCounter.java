@@ -59,8 +59,8 @@ final class BackendSessionCounter {
   record SessionCountsPerBackend(List<ObjectNode> rows, long omittedRowCount) {}
 
   /**
-   * Identifies one backend by its farm or map, its service and its own fields. Sessions are counted
-   * per key.
+   * Identifies one backend, for which sessions are counted. The fields are the values that the
+   * output shows for the service and for the backend.
    */
   private record BackendKey(Scope scope, Fields serviceFields, Fields backendFields) {}
 
