@@ -57,8 +57,8 @@ public final class ClientNetwork implements AutoCloseable {
     }
     balancerCommands.add("route add " + CLIENTS + "0/24 dev eth0");
     for (int i = 1; i <= clientCount; i++) {
-      // Let one process send as any client. Each client has its own destination address, and the
-      // route to that destination sets the client's address as the source.
+      // Add a route that gives packets for the balancer's i-th service address the source address
+      // of client i. One process can thus send as any client, by choosing the destination.
       clientCommands.add("route add " + SERVICES + i + "/32 dev eth0 src " + CLIENTS + i);
     }
     runIpCommands(balancer, balancerCommands);

@@ -40,17 +40,17 @@ public final class CommittedSessionKeyCollector implements AutoCloseable {
     }
   }
 
-  /** Returns the number of acknowledged session keys. */
+  /** Returns the number of committed session keys collected so far. */
   public int sessionKeyCount() {
     return firstSeen.size();
   }
 
-  /** Returns a copy of the keys that have been acknowledged so far. */
+  /** Returns a copy of the committed session keys collected so far. */
   public Set<String> sessionKeys() {
     return Set.copyOf(firstSeen.keySet());
   }
 
-  /** Returns the number of acknowledged keys that start with the prefix. */
+  /** Returns the number of committed session keys that start with the prefix. */
   public long countKeysWithPrefix(String prefix) {
     return firstSeen.keySet().stream().filter(key -> key.startsWith(prefix)).count();
   }

@@ -170,9 +170,8 @@ public final class DaemonCluster implements AutoCloseable {
   }
 
   /**
-   * Ensures that each farm has a Pound that sends session events, because no new session could be
-   * replicated otherwise. If all of a farm's running Pounds have stopped sending events, restarts
-   * the one on {@code killedMember}.
+   * Restarts a farm's Pound on {@code killedMember} if all of the farm's running Pounds have
+   * stopped sending session events. Without events, no new session could be replicated.
    *
    * <p>This is needed because killing a daemon can make its Pound stop sending events until that
    * Pound is restarted.

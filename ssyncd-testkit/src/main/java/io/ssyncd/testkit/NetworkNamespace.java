@@ -16,10 +16,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A private network namespace for a test, with its own firewall and xt_recent tables. A child
- * process keeps the namespace open, and exits when this JVM does because it reads a pipe from this
- * JVM. The tables are accessible from any namespace through that process's directory in /proc.
- * Requires root, ip and iptables-legacy.
+ * A private network namespace for a test, with its own firewall and xt_recent tables. Requires
+ * root, ip and iptables-legacy.
+ *
+ * <p>A child process keeps the namespace open, and its /proc/PID directory makes the tables
+ * accessible from outside. The child reads a pipe from this JVM, so it exits when this JVM does.
  */
 public final class NetworkNamespace implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(NetworkNamespace.class);

@@ -245,8 +245,8 @@ public final class RealPound implements PoundProcess {
   @Override
   public void restartWorker() throws IOException {
     // Delete the session socket file first, so that its reappearance shows that the new worker
-    // process is listening. Then kill Pound's current child process. It differs from the field
-    // "worker" if Pound has replaced a crashed worker.
+    // process is listening. Look up the process to kill among Pound's children, because the field
+    // "worker" is stale if Pound has replaced a crashed worker.
     Files.deleteIfExists(sessionSocket());
     ProcessHandle current = process.children().findFirst().orElse(worker);
     current.destroyForcibly();

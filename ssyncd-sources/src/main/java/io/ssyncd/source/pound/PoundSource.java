@@ -131,9 +131,10 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Updates how this standby identifies the service in the sessions that it publishes: by a stable
-   * ID, or by its position in pound.cfg. Runs on the worker thread, because the socket reader
-   * thread must not query the cluster's state.
+   * Chooses again how the session keys that this standby submits identify a Pound service: by a
+   * stable ID, or by the service's position in pound.cfg. The choice depends on whether all members
+   * support stable IDs. Runs on the worker thread, because the socket reader thread must not query
+   * the cluster's state.
    */
   private void refreshSessionKeySchemeOnStandby() {
     StandbyPoundSessionCollector current;
@@ -235,8 +236,8 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Replaces the outdated keys of the farm's replicated sessions, so that each key contains the
-   * current stable ID of its service.
+   * Moves each replicated session whose key has an outdated service ID to a key with the service's
+   * current stable ID. Does nothing while keys identify services by their position in pound.cfg.
    */
   private void migrateSessionKeysToCurrentStableIds() {
     Intake to = activeIngestQueueOrNull();
@@ -284,9 +285,9 @@ public final class PoundSource implements SessionSource {
     if (run == null || to == null) {
       return;
     }
-    // Migrate the replicated sessions whose keys have an outdated service ID before publishing
-    // Pound's sessions. In this order, a newer session from Pound overwrites the migrated one, and
-    // not the reverse.
+    // First move the replicated sessions whose keys have an outdated service ID to their new keys.
+    // If this ran after the loop below, a moved session could overwrite a newer version that the
+    // loop had just published.
     migrateSessionKeysToCurrentStableIds();
     TableView table = to.table();
     for (HttpKey key : link.mirror().keys()) {
@@ -354,9 +355,9 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Requests that the leader rewrite all sessions to Pound after a large forward step of the wall
-   * clock, because Pound would otherwise expire them early. The request is handled like a restart
-   * of Pound, and is made only once per clock step.
+   * Requests that all replicated sessions be written to this leader's Pound again if the wall clock
+   * has stepped far forward. Pound would otherwise expire the sessions early. The request is made
+   * once per clock step, and uses the same procedure that restores sessions after a Pound restart.
    */
   private void requestSessionRewriteIfClockJumped() {
     if (!link.timestampConverter().needsSessionRewriteAfterClockStep()) {
@@ -489,8 +490,8 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Returns how many of Pound's session reports were not replicated because their service is
-   * unknown.
+   * Returns how many session reports from Pound were left "untold", that is, not replicated. Such a
+   * report has an unknown service or backend, or belongs to a service outside any listener.
    */
   public long untold() {
     synchronized (lock) {

@@ -98,9 +98,9 @@ public final class PoundTimestampConverter {
   }
 
   /**
-   * Returns a copy of the session that is as old as the session appears to Pound. A forward step of
-   * the wall clock makes sessions look older to Pound, so the copy's last-access time is moved back
-   * by the size of the step. Small steps are ignored; see {@link
+   * Returns a copy of the session with its last-access time moved back by the wall clock's forward
+   * step. For example, after the clock is set forward by one hour, Pound treats its sessions as one
+   * hour older, so this method subtracts one hour. Small steps are ignored; see {@link
    * #needsSessionRewriteAfterClockStep}.
    */
   public HttpSession subtractClockJumpFromLastAccess(HttpSession session) {

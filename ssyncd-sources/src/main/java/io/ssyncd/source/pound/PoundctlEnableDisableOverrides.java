@@ -12,9 +12,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The listeners, services and backends that operators disabled or enabled with {@code poundctl},
- * relative to pound.cfg. They are identified by labels (stable IDs), so that another member can
- * apply the same overrides to its Pound. Immutable.
+ * The listeners, services and backends whose state differs from pound.cfg, because an operator
+ * disabled or enabled them with {@code poundctl}. Their IDs do not depend on the order in
+ * pound.cfg, so another member can apply the same overrides to its Pound. Immutable.
  */
 final class PoundctlEnableDisableOverrides {
   /**

@@ -263,9 +263,9 @@ final class SessionChangePublisher {
       return !duringSessionDump || moved > 0;
     }
     long interval = config.thinning().intervalMs(link.farm().ttlMs(now.key()));
-    // Throttle updates: publish only if the last-access time has advanced by at least the interval.
-    // For a live event, also publish if that time has moved back by at least the interval, because
-    // the replicated time may have come from a clock that was ahead.
+    // Throttle updates: publish only if the last-access time is at least one interval later than in
+    // the version last submitted. Outside a session dump, a time that is at least one interval
+    // earlier counts too, because the submitted time may have come from a clock that was ahead.
     return moved >= interval || !duringSessionDump && moved <= -interval;
   }
 

@@ -6,9 +6,9 @@ import io.ssyncd.session.HttpSession;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Builds the command output fields that show a session's listener, service and backend. If this
- * host's Pound has the service or backend, the fields show its local index and name. Otherwise they
- * show the IDs from the replicated session. Scripts depend on the field names.
+ * Builds the command output fields that show a session's place in Pound: its listener, service and
+ * backend. If this host's Pound has the service or backend, the fields show its local index and
+ * name. Otherwise they show the IDs from the replicated session. Scripts depend on the field names.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
@@ -16,8 +16,8 @@ public final class ShownPlace {
   private ShownPlace() {}
 
   /**
-   * Returns the command output fields that identify a session's service. Use this method if this
-   * host's Pound does not have the service.
+   * Returns the command output fields for a session's service that was configured elsewhere and
+   * does not exist in this host's Pound.
    */
   public static Fields elsewhere(HttpKey key) {
     return service(
@@ -29,8 +29,8 @@ public final class ShownPlace {
   }
 
   /**
-   * Returns the command output fields that identify a session's backend, for a backend that this
-   * host's Pound does not have.
+   * Returns the command output fields for a session's backend that was configured elsewhere and
+   * does not exist in this host's Pound.
    */
   public static Fields elsewhere(HttpSession session) {
     return backend(session, 0, false);

@@ -63,8 +63,8 @@ final class StandbyPoundSessionCollector {
     if (mirrored.sessionBeforeLastPoundEvent() == null && sent == null) {
       created.onRecordCreatedLocally(replicatedForm.key(), session.lastAccessMs());
     }
-    // Bypass the throttling of last-access updates if a client recently created the session on this
-    // standby. Otherwise the replicated session could be older than the copy in this standby's
+    // Submit every update of a session that a client recently created on this standby. Throttling
+    // those updates could leave the replicated last-access time behind the time in this standby's
     // Pound.
     if (created.wasCreatedShortlyBefore(replicatedForm.key(), session.lastAccessMs())
         || hasChangedEnoughToPublish(mirrored)) {

@@ -12,17 +12,17 @@ import org.jspecify.annotations.Nullable;
  */
 final class StandbySyncVerificationSchedule {
   /**
-   * The largest number of sessions in Pound for which a standby routinely verifies its writes with
-   * a session dump. A failover must wait for a running dump, and a dump of this size takes well
-   * below one second.
+   * A standby routinely verifies its writes by reading all sessions back from Pound, but only up to
+   * this number of sessions. A failover must wait for such a read, which takes well below one
+   * second at this size.
    */
   private static final int MAX_SESSIONS_FOR_READ_BACK = 20_000;
 
   /**
-   * Limits routine dumps, with which a standby verifies its writes. Pound may hold at most this
-   * many sessions for each session written since the last dump, not counting the first {@link
-   * #SMALL_FARM_SESSIONS}. Up to this ratio, the dump costs Pound far less time than the writes
-   * did.
+   * Keeps the routine session dumps that verify a standby's writes much cheaper for Pound than the
+   * writes themselves. Each written session justifies dumping this many sessions, in addition to
+   * {@link #SMALL_FARM_SESSIONS}. For example, a Pound with 9,000 sessions is dumped only after
+   * (9,000 - 1,000) / 4 = 2,000 writes.
    */
   private static final int MAX_TOTAL_TO_SENT_RATIO = 4;
 
@@ -40,10 +40,11 @@ final class StandbySyncVerificationSchedule {
   private static final Duration MIN_SPACING = Duration.ofSeconds(10);
 
   /**
-   * Pound's next sweep of expired sessions is expected no sooner than this long after the previous
-   * one. Routine dumps are avoided while a sweep is expected, because a dump during a sweep can
-   * crash Pound. Pound sweeps every 60 to 120 s, depending on its {@code Alive} setting; see
-   * thr_timer in Pound's svc.c.
+   * A lower bound on the time between two of Pound's sweeps, which delete expired sessions. Pound
+   * sweeps every 60 to 120 s, depending on its {@code Alive} setting (thr_timer in svc.c).
+   *
+   * <p>A session dump during a sweep can crash Pound. After each sweep, routine dumps therefore
+   * pause from this time until {@link #LATEST_NEXT_SWEEP}, or until the next sweep is observed.
    */
   private static final Duration EARLIEST_NEXT_SWEEP = Duration.ofSeconds(55);
 

@@ -3,14 +3,16 @@ package io.ssyncd.source.pound;
 import java.time.Duration;
 
 /**
- * Throttles the replication of a session's last-access time to one update per interval. Without
- * throttling, 100,000 busy sessions would cause 100,000 changes per second.
+ * Settings that thin out (throttle) the updates of a session's last-access time, so that only one
+ * update per interval is replicated. Without throttling, 100,000 busy sessions would cause 100,000
+ * changes per second.
  *
  * <p>The interval is the service's TTL divided by {@code fraction}, which is precise enough for
  * stickiness. If that is shorter than {@code least}, the interval is {@code least}.
  *
- * <p>The interval never exceeds half of the TTL or one second, whichever is longer. Otherwise the
- * replicated time could become so old that a new leader would expire a busy session.
+ * <p>Finally, the interval is capped at half of the TTL, or at one second for a TTL below 2 s.
+ * Without this cap, the replicated last-access time could become so old that a new leader would
+ * expire a busy session.
  *
  * @param least the minimum interval between replicated updates of a session
  * @param fraction the divisor of the TTL, such as 20 for one twentieth; at least 2

@@ -3,8 +3,8 @@ package io.ssyncd.source.program;
 import io.ssyncd.log.process.ProcessTracker;
 
 /**
- * Tracks the process tree of one run of an external program, including orphaned descendants, so
- * that the tree can be killed. The processes are identified by a marker environment variable, which
+ * Tracks a started program and its kin (all descendant processes, including orphans), so that they
+ * can be killed together. The processes are identified by a marker environment variable, which
  * children inherit. A process that clears its environment is found only while its parent is alive.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.

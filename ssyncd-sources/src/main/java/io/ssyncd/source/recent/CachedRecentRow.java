@@ -69,9 +69,11 @@ final class CachedRecentRow {
   }
 
   /**
-   * Stops ssyncd from deleting this row when its replicated entry expires. ssyncd normally does
-   * that for a row that carries the time of its restore, because the row looks newer than it is.
-   * After this call, only the row's timestamp in the kernel determines its expiry.
+   * Stops ssyncd from deleting this kernel row when its replicated entry expires. Afterwards, only
+   * the row's own timestamp determines its expiry.
+   *
+   * <p>ssyncd normally deletes a restored row itself, because the stock xt_recent module stamps the
+   * row with the time of the restore. The row would otherwise expire too late.
    */
   void stopExpiringWithReplicatedEntry() {
     hasWriteTimestamp = false;

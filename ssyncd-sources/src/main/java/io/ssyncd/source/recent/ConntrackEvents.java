@@ -64,8 +64,8 @@ final class ConntrackEvents {
   private final AtomicLong restarts = new AtomicLong();
 
   /**
-   * Whether conntrack has ever reported an event. Any output counts as an event, except that of a
-   * run that exited right after starting, which is an error message.
+   * Whether conntrack has ever reported an event. The output is not parsed, so any output counts.
+   * However, if conntrack exits right after starting, its output is taken to be an error message.
    */
   private volatile boolean receivedEvent;
 
@@ -181,8 +181,8 @@ final class ConntrackEvents {
           boolean before = receivedEvent;
           began = System.nanoTime();
           String end = runConntrackUntilExit(began);
-          // If conntrack exited right after starting, it printed an error message rather than an
-          // event. Keep the flag set in that case only if an earlier run had set it.
+          // If conntrack exited right after starting, its output was an error message rather than
+          // an event. In that case, reset receivedEvent to its value from before this run.
           receivedEvent &= before || System.nanoTime() - began > STARTUP_PERIOD_NANOS;
           if (isStopRequested()) {
             return;
@@ -287,8 +287,8 @@ final class ConntrackEvents {
                   .mergeErrorsIntoOutput()
                   .trackDescendantsForLaterKill()
                   .start());
-      // If a wrapper script exits, its child could keep the pipe open and block the reader thread,
-      // so kill the orphans.
+      // Kill any remaining descendants when the process exits. The configured program may be a
+      // wrapper script, whose child would keep the output pipe open and block the reader thread.
       CompletableFuture<Void> unused =
           started.process().onExit().thenAcceptAsync(ended -> started.killRemainingDescendants());
       started.process().getOutputStream().close();

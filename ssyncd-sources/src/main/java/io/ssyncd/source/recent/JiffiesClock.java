@@ -33,8 +33,8 @@ public final class JiffiesClock {
   static final int READINGS = 50;
 
   /**
-   * How far the jiffies counter may lag behind its predicted value, in addition to one tick. A
-   * larger lag suggests a clock jump.
+   * The tolerance for checking the calibration. If the kernel's jiffies counter is behind its
+   * predicted value by more than this time plus one tick, the clock may have jumped.
    */
   private static final long MAX_LAG_NANOS = 50_000_000;
 

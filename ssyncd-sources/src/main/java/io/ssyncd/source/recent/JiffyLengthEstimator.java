@@ -24,9 +24,9 @@ final class JiffyLengthEstimator {
   private static final double WRAP_SECONDS = 300;
 
   /**
-   * The tick length is not estimated while the uptime is within this many seconds of {@link
-   * #WRAP_SECONDS}. The estimate uses the uptime minus {@link #WRAP_SECONDS}, which can be off by
-   * 0.25 s. If that difference is small, the error makes the estimate inaccurate.
+   * The minimum distance between the uptime and {@link #WRAP_SECONDS} for estimating the tick rate.
+   * The estimate is {@code (jiffies - 2^32) / (uptime - WRAP_SECONDS)}. The divisor can be off by
+   * 0.25 s, so a small divisor gives an inaccurate result.
    */
   private static final double NEAR_WRAP_SECONDS = 30;
 

@@ -57,10 +57,11 @@ public final class KernelTable {
   }
 
   /**
-   * Checks whether the kernel has destroyed and re-created the xt_recent table since the previous
-   * call, and keeps the current table's file open for the next check. Callers need this to
-   * interpret missing rows: rows lost in a re-creation must be restored, whereas other missing rows
-   * count as deleted.
+   * Returns whether the kernel has destroyed the xt_recent table and created it anew since the
+   * previous call. Keeps the table's file open for the next check.
+   *
+   * <p>The result tells the caller how to treat missing rows. Rows lost in a re-creation must be
+   * restored, whereas other missing rows count as deleted.
    *
    * @return true if the table was re-created, so that the cached rows are invalid
    * @throws java.nio.file.NoSuchFileException if the table does not exist; a later call detects its
@@ -111,9 +112,9 @@ public final class KernelTable {
   }
 
   /**
-   * Marks the kernel table as authoritative, because this member, as leader, has written the
-   * replicated entries to it. While the table is authoritative, rows that disappear from it are
-   * also deleted from the replicated state.
+   * Makes the kernel table the source of truth for as long as this member stays the leader. Rows
+   * that disappear from the table during that time are also deleted from the replicated state.
+   * Called when the leader has written the replicated entries to the table.
    *
    * @param now tests whether this member is still the leader; the table stops being authoritative
    *     once the test fails
@@ -123,9 +124,9 @@ public final class KernelTable {
   }
 
   /**
-   * Returns whether the kernel table is authoritative, which means that rows deleted from it are
-   * also deleted from the replicated state. That is the case once this member has written the table
-   * as the current leader.
+   * Returns whether the kernel table is the source of truth, so that rows deleted from it are also
+   * deleted from the replicated state. The table has this role from the time this member writes it
+   * as leader, until the member loses leadership or the kernel destroys the table.
    */
   public boolean isTruth() {
     WriteOrder.Fence now = leaderFence;
@@ -141,8 +142,8 @@ public final class KernelTable {
   }
 
   /**
-   * Caches a kernel row that needs no write because it already matches its replicated entry. Does
-   * nothing if the address is already cached.
+   * Caches a row that is already in place in the kernel: it matches its replicated entry and needs
+   * no write. Does nothing if the address is already cached.
    */
   public void inPlace(RecentRow row) {
     rows.putIfAbsent(row.address(), new CachedRecentRow(row, null, 0));
@@ -159,9 +160,9 @@ public final class KernelTable {
   }
 
   /**
-   * Records that ssyncd wrote {@code entry} to a kernel that cannot restore the original
-   * timestamps. The row carries the time of the write instead, so iptables rules keep matching it
-   * after the entry should have expired.
+   * Records that ssyncd wrote {@code entry}, and that the kernel stamped the row with the time of
+   * the write. This happens on kernels that cannot restore the original timestamps. The row looks
+   * newer than it is, so iptables rules keep matching it after the entry should have expired.
    *
    * @param row the row as written, without timestamps that packets may have added since
    */
@@ -172,9 +173,9 @@ public final class KernelTable {
   }
 
   /**
-   * Returns the entries that ssyncd restored to the kernel and that no client packet has refreshed
-   * since. Includes only entries whose row carries the time of the restore instead of the original
-   * timestamp. The kernel would expire those rows too late.
+   * Returns the restored entries whose rows the kernel stamped with the time of the restore instead
+   * of the client's last packet. Such rows would expire too late, so ssyncd must delete them
+   * itself. Rows that a client packet has since refreshed are left out.
    *
    * @param untilMs only entries whose client was last seen at or before this wall-clock time are
    *     returned
@@ -191,8 +192,9 @@ public final class KernelTable {
   }
 
   /**
-   * Updates the replicated entry that is cached with a kernel row. Does nothing if no row is cached
-   * for the entry's address. Nothing is written to the kernel.
+   * Records that a cached kernel row now stands for a newer version of its replicated entry, which
+   * postpones ssyncd's deletion of the row on expiry. Does nothing if no row is cached for the
+   * entry's address. Nothing is written to the kernel.
    *
    * @param entry a newer version of the replicated entry
    */
@@ -204,8 +206,8 @@ public final class KernelTable {
   }
 
   /**
-   * Cancels ssyncd's own expiry of this address's row. Called when a client packet has refreshed
-   * the row, or the row is gone.
+   * Marks this address's row as settled, which means that ssyncd no longer has to delete it on
+   * expiry. Called when a client packet has refreshed the row, or the row is gone.
    *
    * <p>A restored row carries the time of the restore, so the kernel would expire it too late.
    * Until this method is called, ssyncd therefore deletes the row itself when the replicated entry

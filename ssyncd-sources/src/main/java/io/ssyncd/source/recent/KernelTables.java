@@ -93,11 +93,11 @@ public final class KernelTables {
   }
 
   /**
-   * Returns the expiry cutoff for entries with the given lifetime: the current wall-clock time
-   * minus that lifetime, in milliseconds. An entry that was last seen at or before that cutoff has
-   * expired.
+   * Returns the last-seen time up to which an entry's lifetime is over. This cutoff is the current
+   * wall-clock time minus {@code life}, in milliseconds. An entry that was last seen at or before
+   * the cutoff has expired.
    *
-   * <p>If the clock was set forward within the last lifetime, entries appear older than they are.
+   * <p>If the clock was set forward less than {@code life} ago, entries appear older than they are.
    * This method then returns {@link Long#MIN_VALUE}, so that no entry expires.
    *
    * @param life the lifetime of an entry

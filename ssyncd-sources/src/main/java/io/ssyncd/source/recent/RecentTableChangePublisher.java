@@ -129,9 +129,9 @@ final class RecentTableChangePublisher {
 
   private boolean reconcileRowsMissingFromFirstScan(List<CachedRecentRow> missingRows) {
     if (table.isTruth()) {
-      // Polling has restarted, and deletions submitted before the restart may never have been
-      // committed. A deletion is submitted when a row's missedScans reaches
-      // MISSED_SCANS_BEFORE_DELETE. Reset missedScans, so that each deletion is submitted again.
+      // Submit the deletion of each missing row again, because deletions from before polling
+      // restarted may never have been committed. Resetting missedScans achieves this: a row's
+      // deletion is submitted when that counter reaches MISSED_SCANS_BEFORE_DELETE.
       missingRows.forEach(gone -> gone.missedScans = 0);
       return publishDeletionsOfRowsMissingFromKernel(missingRows);
     }

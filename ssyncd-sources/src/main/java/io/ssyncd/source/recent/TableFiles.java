@@ -44,9 +44,9 @@ public interface TableFiles {
   Commands open(String table) throws IOException;
 
   /**
-   * Opens a handle that detects when the table is destroyed, even if another table of the same name
-   * replaces it. The default implementation returns a handle that always reports that the table
-   * exists.
+   * Keeps a table in sight by opening a handle that detects the table's destruction, even if
+   * another table of the same name replaces it. The default implementation returns a handle that
+   * always reports that the table exists.
    *
    * @throws java.nio.file.NoSuchFileException if no iptables rule uses the table
    */
@@ -55,8 +55,8 @@ public interface TableFiles {
   }
 
   /**
-   * A handle that detects whether an xt_recent table has been destroyed since the handle was
-   * opened. Not thread-safe.
+   * An open handle that keeps one xt_recent table in sight, to detect when the kernel destroys that
+   * table. Not thread-safe.
    */
   @FunctionalInterface
   interface Sight extends Closeable {
@@ -70,7 +70,7 @@ public interface TableFiles {
     default void close() throws IOException {}
   }
 
-  /** A callback that receives the text of an xt_recent table in chunks. */
+  /** A callback that receives the text of an xt_recent table one piece (chunk) at a time. */
   @FunctionalInterface
   interface Piece {
     /** Processes one chunk. The array is reused after the call returns. */

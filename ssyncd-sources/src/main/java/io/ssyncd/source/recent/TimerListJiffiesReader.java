@@ -39,9 +39,9 @@ final class TimerListJiffiesReader implements JiffiesReader {
   private @Nullable Long now;
 
   /**
-   * Whether the parser has reached the first CPU's section of timer_list. The kernel sampled the
-   * jiffies counter when it generated that section, so later reads must not advance the time that
-   * is paired with the counter.
+   * Whether the parser has reached the first CPU's section of /proc/timer_list. The kernel samples
+   * the jiffies counter during the read call that returns the start of this section. The time of
+   * that call is therefore the sample time, even if the jiffies line arrives in a later read.
    */
   private boolean cpuSectionSeen;
 
@@ -73,8 +73,8 @@ final class TimerListJiffiesReader implements JiffiesReader {
     long after = 0;
     buffer.clear().limit(FIRST_BYTES);
     while (jiffies == null && total < MAX_BYTES && timerListChannel.read(buffer) > 0) {
-      // Take the time that is paired with the jiffies value before parsing the data. Parsing is
-      // slow on an emulated CPU, so a time taken afterwards would be inaccurate.
+      // Note the time right after the read, because the kernel may have just sampled the jiffies
+      // counter. A time taken after parsing would be too late, especially on a slow emulated CPU.
       long read = System.nanoTime();
       boolean before = cpuSectionSeen;
       total += buffer.position();
@@ -94,9 +94,9 @@ final class TimerListJiffiesReader implements JiffiesReader {
               + total
               + " bytes");
     }
-    // Pair the jiffies value with the time measured after the read. The "now at" time in timer_list
-    // can be far too early: this thread may be descheduled after the kernel has printed that time
-    // and before it samples the jiffies counter.
+    // Use the System.nanoTime() from just after the read as the time of the jiffies sample. The
+    // "now at" time in timer_list can be far too early, because this thread may be descheduled
+    // between the kernel printing that line and sampling the counter.
     return new Reading(after, count);
   }
 

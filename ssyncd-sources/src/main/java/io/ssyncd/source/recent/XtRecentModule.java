@@ -42,7 +42,8 @@ public record XtRecentModule(
   }
 
   /**
-   * Returns the maximum number of entries per table, or {@link Integer#MAX_VALUE} if it is unknown.
+   * Returns how many entries a table has room for in total, or {@link Integer#MAX_VALUE} if the
+   * capacity is unknown.
    */
   public int room() {
     return entriesPerTable.orElse(Integer.MAX_VALUE);

@@ -99,9 +99,8 @@ final class MishapCheck {
             !scenario.hasPersistentFault()
                 && anyHealthy.holds()
                 && testbed.traffic().probeClientsAndReturnFirstError().isEmpty();
-    // If all faults are transient, first give the cluster time to recover. Otherwise all members
-    // could still be unhealthy on a slow host. The test would then skip the failover check, which
-    // runs only if a member reports a healthy status.
+    // If all faults are transient, wait for recovery first. The failover check that follows runs
+    // only if a member is healthy, so returning during a brief outage would skip that check.
     if (scenario.hasPersistentFault() || !Wait.until(SELF_HEALING_LIMIT, recovered)) {
       boolean unused = Wait.until(CONDITION_LIMIT, () -> !anyHealthy.holds() || recovered.holds());
     }

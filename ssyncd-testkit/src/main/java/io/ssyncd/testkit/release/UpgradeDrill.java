@@ -149,9 +149,9 @@ public final class UpgradeDrill implements AutoCloseable {
     DaemonMember leader = cluster.awaitLeader();
     transferLeadershipAndVerifyReplication(leader);
     leader.runCtl("snapshot", "save", snapshotFile.toString()).assertSuccess();
-    // Restoring the saved file later keeps only the sessions that are in it or are newer than it.
-    // Pound's timestamps are in whole seconds, so wait for the next second before creating more
-    // sessions.
+    // Wait for the next second, so that all further sessions are newer than the snapshot even with
+    // Pound's whole-second timestamps. The test later restores this snapshot, which deletes any
+    // session that is neither in the snapshot nor newer than it.
     long savedSecond = Instant.now().getEpochSecond();
     cluster.awaitThat("the next second", () -> Instant.now().getEpochSecond() > savedSecond);
 
