@@ -24,10 +24,9 @@ import org.jspecify.annotations.Nullable;
 public interface DatasetDriver {
   /**
    * Discards the driver's cached list of snapshots. Call this method at the start of each
-   * replication cycle and each request.
+   * replication cycle and each request. The first call enables the cache.
    *
-   * <p>The driver does not cache the list until this method has been called once. The driver also
-   * discards the list after a short time, and whenever it changes the disk.
+   * <p>The cache also expires after a short time, and whenever the driver changes the disk.
    */
   default void beginReplicationCycle() {}
 
@@ -47,9 +46,9 @@ public interface DatasetDriver {
   void recoverInterruptedOperations(long epoch) throws IOException;
 
   /**
-   * Returns the ZFS GUID or btrfs UUID of the dataset at the live location (where applications use
-   * the data), or null if there is none. The ID is also returned if a move of the dataset to or
-   * from that location has begun but not finished.
+   * Returns the ZFS GUID or btrfs UUID of the writable dataset that applications use, or null if
+   * this host has none. A dataset also counts while it is being converted to or from a read-only
+   * replica.
    */
   @Nullable String liveDatasetId() throws IOException;
 
@@ -81,10 +80,11 @@ public interface DatasetDriver {
   long takeSnapshot(GenerationName name, @Nullable GenerationName baseSnapshot) throws IOException;
 
   /**
-   * Makes the writable dataset inaccessible to applications. The location that applications use may
-   * hold unrelated data instead of the replicated dataset. Such data is kept for the operator as a
-   * preserved copy. Fails with {@link DatasetException.FailureReason#BUSY} if the dataset is in
-   * use.
+   * Makes the writable dataset inaccessible to applications. Fails with {@link
+   * DatasetException.FailureReason#BUSY} if the dataset is in use.
+   *
+   * <p>If {@link Dataset#liveLocation} holds unrelated data instead of the replicated dataset, that
+   * data is renamed and kept for the operator (a "preserved copy").
    *
    * @param epoch the Raft log index at which the leadership began. It becomes part of the name of
    *     any preserved copy that this call creates.
@@ -149,13 +149,12 @@ public interface DatasetDriver {
   void pullSnapshot(GenerationName name, SnapshotOffer offer, long epoch) throws IOException;
 
   /**
-   * Destroys obsolete snapshots if no data would be lost.
+   * Destroys each obsolete snapshot that a later snapshot supersedes, or that {@link #takeSnapshot}
+   * has just found to contain no changes.
    *
-   * <p>That is the case if a later snapshot supersedes the obsolete one, or if {@link
-   * #takeSnapshot} has just found that it contains no changes. Any other obsolete snapshot becomes
-   * a preserved copy, which is not replicated and stays until an operator drops it.
-   *
-   * <p>A snapshot on which a preserved copy depends is never destroyed.
+   * <p>Destroying any other obsolete snapshot could lose data, so it becomes a "preserved copy"
+   * instead: it is not replicated, and stays until an operator drops it. A snapshot on which a
+   * preserved copy depends is never destroyed.
    *
    * @param incrementalBases the snapshots that other members need for incremental transfers; they
    *     are kept as bookmarks if the file system supports bookmarks

@@ -6,9 +6,8 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A retention policy for snapshots. Each component gives the number of seconds, minutes, hours or
- * days (UTC) for which the newest snapshot of that period is kept. For example, {@code hours = 24}
- * keeps one snapshot from each of the last 24 hours that have a snapshot.
+ * Sets how many per-second, per-minute, hourly and daily (UTC) snapshots are kept. For example,
+ * {@code hours = 24} keeps the newest snapshot of each of the last 24 hours.
  *
  * <p>Periods without a snapshot do not count, so an idle month or a clock jump does not delete the
  * history.

@@ -54,8 +54,9 @@ public interface BlobStore {
   long size(Hash hash);
 
   /**
-   * Sets the condition for throttling. While {@code isReplicatingSessions} returns true, this store
-   * and the file set directories that use it limit their CPU and disk use.
+   * Makes this store, and the file set directories that use it, limit their CPU and disk use
+   * whenever {@code isReplicatingSessions} returns true. This gives priority to the replication of
+   * sticky sessions.
    */
   void throttleCpuAndDiskWhile(BooleanSupplier isReplicatingSessions);
 

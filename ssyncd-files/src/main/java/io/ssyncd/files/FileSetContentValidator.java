@@ -190,8 +190,8 @@ public final class FileSetContentValidator {
   }
 
   /**
-   * Returns whether a symbolic link may point outside the file set. A target with {@code ..} after
-   * a named component counts as outside, because that component may itself be a link.
+   * Returns whether a symbolic link may point outside the file set. A target such as {@code a/../b}
+   * always counts as outside, because {@code a} may itself be a link.
    *
    * @param root the absolute path of the file set's directory, with which absolute targets must
    *     start

@@ -15,7 +15,7 @@ public final class FileSetRefusedException extends Exception {
     CHECK,
     /** The set's {@code reload} command failed. */
     RELOAD,
-    /** The files exceed a size limit of file sets, or the free disk space. */
+    /** The files exceed a bound: a size limit of file sets, or the free disk space. */
     BOUND,
     /**
      * The directory has a forbidden entry, such as a device, or a path or link that points outside
@@ -25,8 +25,8 @@ public final class FileSetRefusedException extends Exception {
     /** A file's owner or group does not exist on this host. */
     OWNER,
     /**
-     * So many of the file set's files are missing that the directory may be the wrong one, or its
-     * disk may not be mounted.
+     * The directory is missing, or has shrunk by losing more than half of its previous files. The
+     * path may be wrong, or the disk may not be mounted.
      */
     SHRUNK,
     /** A file is still being written. */

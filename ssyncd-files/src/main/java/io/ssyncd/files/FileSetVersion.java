@@ -29,7 +29,7 @@ public record FileSetVersion(
     STAGED,
     /** The members install the version and reload their services one at a time. */
     LIVE,
-    /** All reachable members have reloaded their services successfully. */
+    /** The version has proven to work: all reachable members have reloaded their services. */
     PROVEN,
     /** A reload failed, and the members roll back to the previous version. */
     BACK,

@@ -8,12 +8,12 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Remembers the contents that each locally edited path has had since the installed (base) version.
- * If an incoming version has one of these contents, the user has merely continued editing the file
- * since then. The local file is then kept, and does not count as a conflict.
+ * Remembers the successive contents of each locally edited file, to avoid false conflicts. For
+ * example, a user saves content A and then B. If a version with content A now arrives, the history
+ * shows that B is the later edit, so B is kept without a conflict.
  *
- * <p>The history is only a hint, and exists only in memory. If it is lost, such a file is saved as
- * a conflict copy and reported. Not thread-safe.
+ * <p>The history starts at the installed (base) version, and exists only in memory. If it is lost,
+ * B is backed up as a conflict copy and reported instead. Not thread-safe.
  */
 public final class LocalEditHistory {
   /**
@@ -58,9 +58,10 @@ public final class LocalEditHistory {
   }
 
   /**
-   * Drops the oldest entries of a path's edit history, up to and including the one that equals the
-   * installed version. If a later version reverts the file to a dropped entry, the revert then
-   * counts as a new change. It would otherwise be mistaken for an earlier state of the local edit.
+   * Drops the installed content, and everything older, from a file's edit history. For example, if
+   * a user saved A, B and C, and a version with B is installed, only C remains. A later version
+   * that reverts the file to A is thus treated as a new change, not as an edit that C has
+   * superseded.
    */
   private static void trimHistoryThroughInstalledContent(
       Map<String, TreeEntry> installedEntries, String path, List<TreeEntry> observedEntries) {

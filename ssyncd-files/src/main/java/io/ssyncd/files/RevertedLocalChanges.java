@@ -58,10 +58,10 @@ public final class RevertedLocalChanges {
     boolean lostOwner = !afterLocalEdit.owner().equals(afterInstall.owner());
     boolean lostGroup = !afterLocalEdit.group().equals(afterInstall.group());
     if (beforeLocalEdit == null || beforeLocalEdit.type() != afterLocalEdit.type()) {
-      // A user created this path locally. Report it if the installation kept its content but
-      // changed its owner, group or mode. Replaced content needs no report, because its conflict
-      // copy keeps the owner, group and mode. Ignore permissions that were removed from group or
-      // others, because the three-way merge removes them deliberately.
+      // A user created this path locally. Report it if the installation changed its owner, group or
+      // mode, with two exceptions. If the content was replaced too, the backup (conflict copy)
+      // already has the user's attributes. If group or others merely lost permissions,
+      // ThreeWayMerge removed them deliberately.
       return ThreeWayMerge.hasSameContent(afterLocalEdit, afterInstall)
           && (lostOwner || lostGroup || (lostBits & (OWNER_BITS | afterInstall.mode())) != 0);
     }

@@ -87,9 +87,9 @@ public final class ThreeWayMerge {
       return content;
     }
     if (base == null || base.type() != content.type()) {
-      // This path was created both locally and in the incoming version. If the contents are equal,
-      // use the incoming mode, but grant group and others only the permissions that the local file
-      // also grants. If the contents differ, use the mode of the file whose content is kept.
+      // This path was created both locally and in the incoming version. If the contents differ, the
+      // winning file keeps its own mode. If they are equal, use the incoming mode without granting
+      // group or others any new access: local 0640 and incoming 0755 give 0740.
       return hasSameContent(local, incoming)
           ? withOwnerAndModeOf(content, incoming, GROUP_AND_OTHERS & ~local.mode())
           : content;

@@ -85,9 +85,8 @@ final class TimeSeriesHistory {
   }
 
   /**
-   * Creates a time series whose newest sample is {@code value}. Earlier intervals are set to 0,
-   * because the series did not exist then. Intervals from before this history took its first sample
-   * are marked as unknown instead.
+   * Creates the samples for a series that has just appeared. The newest sample is {@code value}.
+   * Older samples are 0 back to the start of recording, and {@link #UNKNOWN} before that.
    */
   private int[] newSeriesEndingWith(long value) {
     int[] values = new int[STEPS];

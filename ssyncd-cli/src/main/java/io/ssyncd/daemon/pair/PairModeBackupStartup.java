@@ -97,9 +97,10 @@ final class PairModeBackupStartup {
   }
 
   /**
-   * Formats the saved options as command-line flags, for the error message that tells the operator
-   * how to rejoin the cluster. The operator must empty the data directory to rejoin. That deletes
-   * the saved options, so the suggested command has to repeat them.
+   * Formats the options saved by earlier starts as command-line flags.
+   *
+   * <p>An error message tells the operator to rejoin the cluster by emptying the data directory and
+   * restarting. The restart needs these flags, because the saved options are deleted with the data.
    */
   private String savedOptionsAsCommandLineFlags() {
     SavedPairModeOptions saved = node.savedOptions();

@@ -25,9 +25,9 @@ public final class PairModeStartup {
   private static final Duration PREVIOUS_DAEMON_TIMEOUT = Duration.ofSeconds(10);
 
   /**
-   * How long a starting daemon waits for the data directory's lock before it pings the previous
-   * daemon. A response to the ping shows that the previous daemon is not shutting down. The new
-   * daemon then fails to start.
+   * How long a starting daemon waits for the previous daemon to unlock the data directory before
+   * pinging that daemon. If the previous daemon still responds, it is not shutting down, and the
+   * new daemon fails to start.
    */
   private static final Duration PING_PREVIOUS_DAEMON_AFTER = Duration.ofSeconds(2);
 

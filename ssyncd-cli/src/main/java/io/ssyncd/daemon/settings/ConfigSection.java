@@ -392,9 +392,8 @@ final class ConfigSection implements KindSettings {
     try {
       return unresolved == null ? null : unresolved.get(key);
     } catch (ConfigException.NotResolved e) {
-      // The whole section is a HOCON substitution such as ${other}, so the key is written only in
-      // the section "other". Return null, so that the caller reports the key's line number in that
-      // section.
+      // The section is a reference to another section, as in "a = ${b}", so the key has no line of
+      // its own in "a". Returning null makes error messages cite the key's line in "b".
       return null;
     }
   }

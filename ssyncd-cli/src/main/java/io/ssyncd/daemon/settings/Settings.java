@@ -106,9 +106,9 @@ public record Settings(
   }
 
   /**
-   * Returns the configured endpoint factory of the given class. Each record kind has one such
-   * factory, which gives access to its records in Pound or the kernel. The legacy compatibility
-   * code calls this method to find the Pound and xt_recent settings.
+   * Returns the configured factory for one kind of record (Pound, xt_recent or nftables), selected
+   * by the factory's class. The factory gives access to those records in Pound or the kernel. The
+   * legacy compatibility code reads the Pound and xt_recent settings from it.
    */
   public <T extends EndpointFactory> T kind(Class<T> type) {
     return kinds.stream().filter(type::isInstance).map(type::cast).findFirst().orElseThrow();

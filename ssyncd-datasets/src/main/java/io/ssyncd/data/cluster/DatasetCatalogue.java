@@ -114,18 +114,18 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns whether the snapshot was taken but has not been committed to the Raft log. Such a
-   * snapshot is newer than every snapshot in this catalogue, and was taken during the same
-   * leadership (epoch) in which the catalogue was written.
+   * Returns whether the leader that wrote this metadata took the given snapshot, but has not
+   * committed it to the Raft log. Such a snapshot is from the same leadership (epoch) as this
+   * metadata, and has a higher number than every snapshot listed here.
    */
   boolean isSnapshotNotYetInRaftLog(GenerationName name) {
     return name.epoch() == epoch && name.number() > newestGeneration().name().number();
   }
 
   /**
-   * Returns a copy of this dataset metadata that lists the given snapshot as the newest. If that
-   * snapshot is already listed, its entry is replaced. The leader uses this to update {@link
-   * Generation#lastConfirmedCurrentMs} when the data has not changed.
+   * Returns a copy of this dataset metadata that lists the given snapshot as the newest. An
+   * existing entry for that snapshot is replaced, which lets the leader update {@link
+   * Generation#lastConfirmedCurrentMs} while the data is unchanged.
    */
   DatasetCatalogue withNewestGeneration(Generation newest) {
     List<Generation> next = new ArrayList<>(generations.stream().filter(newest::isAfter).toList());

@@ -50,9 +50,9 @@ final class DatasetReplicaUpdater {
   }
 
   /**
-   * Returns whether the last replication cycle failed to move data away from the location that
-   * applications use, or failed to roll back a diverged replica. A failover to this member needs
-   * both steps, so it would fail too.
+   * Returns whether the last replication cycle failed to take this member's writable dataset
+   * offline, or to roll back a replica that has diverged from the leader. A failover to this member
+   * would run into the same error.
    */
   boolean hasDiskErrorThatBlocksFailover() {
     return livePathBlocked;
@@ -113,8 +113,9 @@ final class DatasetReplicaUpdater {
     // snapshot that was just pulled, so the older snapshots may still be needed.
     if (now.epoch() == catalogue.epoch()) {
       local.pruneObsoleteSnapshots(now, heldGeneration);
-      // In periodic replication, check data.min-free even if nothing was pulled, because another
-      // dataset may need the space. If space is low, the check deletes one old snapshot and throws.
+      // Check free space even if nothing was pulled, because another dataset on this disk may need
+      // the space. If less than data.min-free is left, requireFreeSpace deletes one old snapshot
+      // and throws.
       if (mode == DatasetSyncUrgency.ROUTINE) {
         local.requireFreeSpace(now, cluster::isReachableNonWitness);
       }

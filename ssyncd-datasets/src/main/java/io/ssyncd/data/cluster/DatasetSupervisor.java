@@ -197,10 +197,9 @@ final class DatasetSupervisor {
     for (String set : workers.keySet().stream().filter(view::isDatasetWritableOnLeader).toList()) {
       boolean knownIncomplete = view.leaderHasUnreplicatedPaths(set, cluster.requireCatalogue(set));
       try {
-        // Cancel the leadership transfer if this snapshot reveals a new mount or subvolume inside
-        // the dataset. Nested mounts and subvolumes are not replicated, so the successor would lack
-        // their data. The earlier check of the successor's readiness covered only those that were
-        // already known.
+        // Mounts and subvolumes inside a dataset are not replicated, so the successor would lack
+        // their data. Cancel the leadership transfer if this snapshot is the first to reveal one,
+        // because the successor's readiness was checked without knowing about it.
         if (takeSnapshotOnLeader(set).hasUnreplicatedMountsOrSubvolumes() && !knownIncomplete) {
           throw DatasetException.refused(
               "The handover was cancelled, because dataset "

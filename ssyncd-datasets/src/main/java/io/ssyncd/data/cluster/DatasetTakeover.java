@@ -117,9 +117,8 @@ final class DatasetTakeover {
   /**
    * Returns the newest complete snapshot on this disk, or null if there is none.
    *
-   * <p>The result may be a snapshot that this failover has pulled but that the Raft log does not
-   * list. Ignoring that snapshot could lose data, because the member that sent it may no longer be
-   * reachable.
+   * <p>A snapshot pulled during this failover counts even if the Raft log does not list it. Its
+   * sender may have become unreachable, so this disk may have the only available copy.
    */
   private @Nullable Generation findNewestLocalGeneration() throws IOException {
     return newestLocal != null && local.disk.snapshots().contains(newestLocal.snapshot())

@@ -255,8 +255,8 @@ final class DatasetWorker {
       state.failure = e;
       failures.increment();
       retryDelay.increase();
-      // If the disk is full, skip the gradual backoff and wait for at least the maximum retry
-      // delay. Space is freed slowly, and each retry would fill the disk again.
+      // After a full disk, wait at least the maximum retry delay instead of backing off gradually.
+      // Space is freed slowly, and each early retry would fill the disk again.
       return DatasetException.reasonOf(e) == FailureReason.FULL
           ? MAX_RETRY_DELAY.plusNanos(System.nanoTime() - began)
           : retryDelay.currentDelay();
@@ -304,17 +304,17 @@ final class DatasetWorker {
   private void recoverAndInspectLocalCopy() throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     try {
-      // A standby checks the host's requirements in every cycle. While idle, it runs no other
-      // command that would reveal a missing disk, or a missing zfs or btrfs program. The leader
-      // also checks them after a failure.
+      // Check that the disk and the zfs or btrfs program are still available. A standby checks in
+      // every cycle, because it would not otherwise notice their loss while idle. A leader with a
+      // writable dataset checks only after a failed cycle.
       if (state.liveEpoch == 0 || state.failure != null) {
         local.disk.checkHostRequirements();
       }
       local.disk.recoverInterruptedOperations(catalogue.epoch());
-      // This member has usable data if it has a complete replica, or the writable dataset with the
-      // ID that the catalogue records. As an exception, the current leader accepts any ID. A
-      // different ID means that an operator replaced the dataset, and this member must be able to
-      // stay leader until the operator runs "ssyncdctl data start --force".
+      // Usable data is either a complete replica, or the writable dataset whose ID is in the Raft
+      // log. The current leader's writable dataset counts even with another ID, which means that an
+      // operator has replaced it. This lets the member stay leader until the operator restarts
+      // replication with "ssyncdctl data start --force".
       String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveDatasetId() : null;
       state.hasData =
           (id != null

@@ -144,8 +144,8 @@ final class LocalDataset {
     }
     disk.makeUnavailableToApplications(catalogue.epoch());
     if (disk.liveDatasetId()
-        // If no live dataset remains, makeUnavailableToApplications found an unrelated dataset and
-        // turned it into a preserved copy. Only the replicated dataset needs a final snapshot.
+        // A null ID means that the dataset just taken offline was not the replicated one. The
+        // driver has moved it aside for the operator, so it needs no final snapshot.
         != null) {
       List<DatasetSnapshot> held = disk.snapshots();
       GenerationName last =

@@ -28,16 +28,17 @@ final class ReplicaAgeCheck {
   private final Duration snapshotInterval;
 
   /**
-   * The most recent intervals between the leader's Raft commits that added or confirmed a snapshot
-   * of this dataset, oldest first.
+   * The intervals between the leader's recent snapshots, as observed by this member, oldest first.
+   * A Raft log entry that reports unchanged data also counts as a snapshot.
    */
   private final Deque<Long> gapsNanos = new ArrayDeque<>();
 
   private String leader = "";
 
   /**
-   * The dataset's newest snapshot according to the Raft log. In every snapshot interval, the leader
-   * commits either a new snapshot or a confirmation that the data has not changed since this one.
+   * The dataset's newest snapshot according to the Raft log. The value changes once per snapshot
+   * interval: if there is no new data, the leader still updates {@link
+   * Generation#lastConfirmedCurrentMs}.
    */
   private @Nullable Generation confirmed;
 
@@ -109,9 +110,9 @@ final class ReplicaAgeCheck {
       outdated = held.name();
       behindNanos = nowNanos;
       progressNanos = nowNanos;
-      // Measure the lag by the snapshots' timestamps only if the replica is at least two snapshots
-      // behind. If it is only one behind, a large gap need not be a lag: the two snapshots may come
-      // from different leaders whose clocks differ.
+      // The lag is the difference between the timestamps of the leader's and the replica's newest
+      // snapshots. Ignore it if the replica is only one snapshot behind: after a failover, the two
+      // timestamps come from different hosts, whose clocks may differ.
       tooOld =
           newest.name().number() - held.name().number() > 1
               && newest.lastConfirmedCurrentMs() - held.lastConfirmedCurrentMs()

@@ -132,11 +132,11 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   /**
-   * Turns snapshots that inherited their btrfs "received UUID" into a preserved copy.
-   *
-   * <p>Snapshots taken by ssyncd 1.0.0 could inherit this UUID from their source subvolume.
-   * Snapshots with the same UUID cannot be told apart, so they cannot be replicated. They are kept,
+   * Removes snapshots with an ambiguous ID from replication, and keeps them for the operator
    * because their data may exist only on this member.
+   *
+   * <p>{@code btrfs send} identifies a snapshot by its "received UUID" if it has one. Snapshots
+   * taken by ssyncd 1.0.0 could all inherit the same received UUID from their source subvolume.
    */
   private void preserveSnapshotsWithAmbiguousUuid(long epoch) throws IOException {
     List<GenerationName> inherited =
@@ -225,9 +225,9 @@ final class BtrfsDriver implements DatasetDriver {
     snapshotInfoCache.remove(name);
     lastTaken = null;
     if (readSubvolumeInfo(writableSubvolumePath()).hasReceivedUuid()) {
-      // btrfs receive has set a "received UUID" on this subvolume. No two snapshots may share that
-      // UUID, but every snapshot that is created read-only would inherit it. A writable snapshot
-      // does not inherit it, so create a writable snapshot and then make it read-only.
+      // Replication needs a unique ID for each snapshot. With "snapshot -r", all snapshots would
+      // inherit the same ID: the "received UUID" that btrfs receive set on this subvolume. A
+      // writable snapshot does not inherit it, so create one and then make it read-only.
       createSnapshotAtomically(
           name,
           () -> {
@@ -375,9 +375,9 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   /**
-   * Creates a snapshot crash-safely: a marker file flags the snapshot as incomplete until its data
-   * is on disk. The btrfs "received UUID" cannot show completeness, because btrfs writes that UUID
-   * to disk before the data.
+   * Creates a snapshot crash-safely. A {@code .partial} file marks the snapshot as incomplete until
+   * its data is on disk. btrfs's own sign of a finished receive, the "received UUID", is unreliable
+   * after a crash, because it reaches the disk before the data.
    */
   private void createSnapshotAtomically(GenerationName name, SnapshotCreator creator)
       throws IOException {

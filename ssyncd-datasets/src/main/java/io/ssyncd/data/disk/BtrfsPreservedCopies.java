@@ -70,9 +70,9 @@ final class BtrfsPreservedCopies {
           "Cannot move the files at the dataset's path to the directory for preserved copies, which"
               + " is in another btrfs subvolume. Moving them next to the dataset's path instead.",
           e);
-      // Create the symbolic link before moving the data to its hidden path. ssyncd finds preserved
-      // copies only by listing the directory that holds the link. In the opposite order, a crash
-      // between the two steps would leave data that is never reported to the operator.
+      // Move the data next to the writable subvolume instead, and link to it from the "copies"
+      // directory, where ssyncd looks for preserved data. Create the link first, so that a crash
+      // cannot leave moved data that is never reported to the operator.
       Files.createSymbolicLink(entry, fallbackPathForPreservedCopy(entry));
       try {
         Files.move(path, fallbackPathForPreservedCopy(entry), ATOMIC_MOVE);
@@ -177,10 +177,9 @@ final class BtrfsPreservedCopies {
   }
 
   /**
-   * Returns a hidden path next to the writable subvolume, for data that ssyncd moves aside instead
-   * of deleting it. Such data normally goes to the directory {@link #copies}. If that directory is
-   * in another subvolume, a rename is impossible. The data then goes to the hidden path, and {@link
-   * #copies} gets a symbolic link to it.
+   * Returns where to keep preserved data that cannot be renamed into {@link #copies}, because that
+   * directory is in another subvolume. The result is a hidden sibling of the writable subvolume,
+   * such as {@code /srv/.www.lost-7} for {@code /srv/www}.
    */
   private Path fallbackPathForPreservedCopy(Path preservedCopyPath) {
     return live.resolveSibling("." + preservedCopyPath.getFileName());

@@ -17,18 +17,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Renames, rolls back and replaces the datasets of a ZFS replica in a crash-safe way. Each change
- * needs several {@code zfs} commands, so the first command records the planned change in the pool.
- * {@link #finishPendingRollbackOrReceive} then performs the change, either immediately or after a
- * crash.
+ * Renames, rolls back and replaces the datasets of a ZFS replica in a crash-safe way.
+ *
+ * <p>Each change needs several {@code zfs} commands, so its goal is first recorded in a dataset
+ * name or in ZFS properties. For example, a rollback of {@code www} begins by renaming it to {@code
+ * www.to-SNAPSHOT}. {@link #finishPendingRollbackOrReceive} reads the goal and does the rest,
+ * either immediately or after a crash.
  */
 final class CrashSafeZfsReplicaOperations {
   private static final Logger log = LoggerFactory.getLogger(CrashSafeZfsReplicaOperations.class);
 
   /**
-   * The ZFS property that marks a preserved copy (data kept for the operator) as an entire former
-   * replica. Its value is {@link #LATEST} on the newest such copy, and {@link #EARLIER} on the
-   * others.
+   * The ZFS property that marks an old replica which was replaced as a whole and kept for the
+   * operator. Its value is {@link #LATEST} on the most recently replaced replica, and {@link
+   * #EARLIER} on the others.
    */
   private static final String REPLACED_PROPERTY = "ssyncd:replaced";
 

@@ -25,9 +25,9 @@ import java.util.regex.Pattern;
  */
 final class DelayedSubvolumeDeleter {
   /**
-   * How long a formerly writable subvolume is kept before deletion. Writes to files that are still
-   * open must reach the disk within this time to be detected. The time is therefore well above the
-   * 30 s for which Linux keeps dirty pages by default.
+   * How long a formerly writable subvolume is watched for late writes before it is deleted. A write
+   * is detected only once it reaches the disk, so this time is well above the 30 s for which Linux
+   * keeps dirty pages by default.
    */
   static final Duration QUARANTINE = Duration.ofMinutes(10);
 
@@ -92,10 +92,9 @@ final class DelayedSubvolumeDeleter {
   }
 
   /**
-   * Checks each formerly writable subvolume that is awaiting deletion (in quarantine). A subvolume
-   * that has changed since its last snapshot is kept for the operator as a preserved copy. An
-   * unchanged one is deleted once its waiting period is over, or once a newer subvolume awaits
-   * deletion too.
+   * Deletes the formerly writable subvolumes whose waiting period (quarantine) is over. If several
+   * are waiting, only the newest has to wait for the full period. A subvolume that may hold data
+   * which its last snapshot lacks is kept for the operator instead.
    */
   void deleteOrPreserveQuarantinedSubvolumes(long epoch) throws IOException {
     SortedMap<Long, Path> all = new TreeMap<>();

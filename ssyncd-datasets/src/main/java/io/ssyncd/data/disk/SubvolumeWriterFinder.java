@@ -110,10 +110,9 @@ final class SubvolumeWriterFinder {
     if (!searchedMountTables.add(mounts)) {
       return Optional.empty();
     }
-    // Check whether a loop device or an overlay mount writes into the subvolume. Look up the path
-    // that it writes to in both the inspected process's mount namespace and the daemon's. The
-    // daemon's namespace is needed, because a container's overlay mount refers to a path on the
-    // host.
+    // Check whether a loop device's backing file or an overlay's upper directory is in the
+    // subvolume. Resolve each path in the inspected process's mount namespace, and also in the
+    // daemon's, because a container's overlay mount names a path on the host.
     return Stream.concat(
             loopDevices.stream(), InKernelWriterFinder.parseOverlayMounts(mounts).stream())
         .filter(user -> isInSubvolume(root + user.path()) || isInSubvolume(user.path()))

@@ -154,11 +154,11 @@ final class ZfsCleanup {
   }
 
   /**
-   * Returns a reason to keep each given snapshot, unless the snapshot comes from an interrupted
-   * transfer.
+   * Returns why the given snapshots must not be destroyed. The list is empty if all of them are
+   * leftovers of interrupted transfers.
    *
-   * <p>A transfer counts as interrupted if the replica's top-level dataset lacks the snapshot,
-   * because that dataset is always received last.
+   * <p>A transfer receives the child datasets first and the top-level dataset last. A replicated
+   * snapshot is therefore a leftover if the replica's top-level dataset lacks it.
    */
   private static List<String> findReasonsToKeepSnapshots(
       List<SnapshotOrBookmark> snapshots, List<ZfsDatasetInfo> replicaTree) {

@@ -181,9 +181,8 @@ final class ZfsDriver implements DatasetDriver {
       throw new DatasetException(
           DatasetException.FailureReason.BUSY, pool.live + " is in use by " + overlay.get());
     }
-    // A failover renames the replicated dataset between its replica name and its live name (the one
-    // that applications use), so it never has both names. If both names exist, the dataset with the
-    // live name is an unrelated one that ssyncd does not replicate.
+    // The replicated dataset is named either pool.replica or pool.live, because a failover renames
+    // it. If both exist, pool.live must be an unrelated dataset that ssyncd does not replicate.
     boolean isUnrelatedDataset = pool.exists(pool.replica);
     if (!isUnrelatedDataset) {
       for (ZfsDatasetInfo part :

@@ -146,9 +146,9 @@ final class ZfsMountPointInspector {
   }
 
   /**
-   * Returns the dataset's top-level mount points that are currently plain directories, because
-   * neither the writable dataset nor its replica is mounted there. A mount point is top-level if it
-   * is not below another mount point of the dataset.
+   * Returns the mount points of the dataset and its children that are not currently in use by the
+   * writable dataset or its replica. Nested mount points are omitted: of {@code /srv/www} and
+   * {@code /srv/www/logs}, only the first can be returned.
    */
   private List<MountPoint> findOutermostUnmountedMountPoints() {
     List<Path> mounted =

@@ -125,8 +125,8 @@ class ZfsOrBtrfsCommandRunner {
   }
 
   /**
-   * Runs a command, and retries while the dataset is busy. ZFS releases a dataset only shortly
-   * after an unmount or a transfer.
+   * Runs a command, and retries if it fails with "dataset is busy". A ZFS dataset can stay busy for
+   * a moment after an unmount or a transfer has finished.
    */
   private List<String> runRetryingWhileDatasetIsBusy(List<String> arguments) throws IOException {
     for (int tries = 1; ; tries++) {

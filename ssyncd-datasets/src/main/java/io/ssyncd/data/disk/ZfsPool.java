@@ -44,9 +44,9 @@ final class ZfsPool {
   static final String TARGET_PATH_PROPERTY = "ssyncd:place";
 
   /**
-   * The ZFS user property that records that all datasets of a snapshot have been received. Its
-   * value is the snapshot's name. It is set on the staging dataset {@link #incoming}, below which
-   * new datasets are received.
+   * The ZFS user property that marks a transfer as complete. It is set on the staging dataset
+   * {@link #incoming} once the top-level dataset and all of its children have been received. Its
+   * value is the name of the transferred snapshot.
    */
   static final String COMPLETE_PROPERTY = "ssyncd:complete";
 

@@ -92,9 +92,8 @@ final class ZfsPreservedCopies {
     List<String> taken = new ArrayList<>(pool.usedPreservedCopyNames());
     String copyName = null;
     for (String name :
-        // Preserving a directory takes two steps: create an empty dataset that records the new
-        // path, then move the directory. If an earlier attempt stopped between these steps, reuse
-        // the name that it chose.
+        // An earlier attempt may have stored the files' destination in the ZFS property
+        // ssyncd:files (see below), but stopped before moving them. If so, reuse that destination.
         taken) {
       if (pool.copyNames.isPreservedCopyName(name)
           && findDirectoryOfPreservedCopy(name)
@@ -109,9 +108,9 @@ final class ZfsPreservedCopies {
           copyName = pool.copyNames.newCopyNameForUnreplicatedData(epoch, taken)) {
         taken.add(copyName);
       }
-      // Before moving the files, create an empty dataset whose property records their new path.
-      // ssyncd lists preserved files through such datasets, so a crash after the move cannot hide
-      // the files from the operator.
+      // Store the files' destination in the ZFS property ssyncd:files of a new, empty dataset.
+      // ssyncd finds moved files only through this property. Setting it before the move ensures
+      // that the files are reported to the operator even after a crash.
       zfs.run(
           "create",
           "-o",
@@ -175,9 +174,9 @@ final class ZfsPreservedCopies {
   }
 
   /**
-   * Returns the directory that holds a preserved copy's files, if the copy was made by moving files
-   * off a mount point. The path is read from a ZFS property, and is ignored unless the directory is
-   * named after the copy.
+   * Returns the directory to which {@link #moveFilesToPreservedCopy} moved the named copy's files,
+   * such as {@code /srv/.www.lost-7} for {@code www.lost-7}. The path comes from the ZFS property
+   * {@code ssyncd:files}. Returns empty if the property is unset or does not match the name.
    */
   private Optional<String> findDirectoryOfPreservedCopy(String name) throws IOException {
     String dataset = pool.copies + "/" + name;

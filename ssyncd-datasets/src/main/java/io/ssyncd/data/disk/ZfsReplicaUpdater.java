@@ -140,9 +140,8 @@ final class ZfsReplicaUpdater {
    * received streams.
    */
   static void discardPartialTransfers(ZfsPool pool, long epoch) throws IOException {
-    // This method destroys the staging dataset, below which new datasets are received. The
-    // replica's existing child datasets also pass through it when they are renamed. Finish any
-    // interrupted renames first, so that those children are not destroyed with it.
+    // Finish any interrupted renames first. A child dataset that is being renamed is temporarily
+    // stored below the staging dataset (pool.incoming), which this method is about to destroy.
     new CrashSafeZfsReplicaOperations(pool).finishPendingRollbackOrReceive(epoch);
     ZfsCleanup deletion = new ZfsCleanup(pool);
     for (ZfsDatasetInfo part : listDatasetsWithInterruptedReceive(pool)) {

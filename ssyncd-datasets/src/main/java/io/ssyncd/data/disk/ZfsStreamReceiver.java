@@ -37,9 +37,9 @@ final class ZfsStreamReceiver {
   private @Nullable List<String> snapshotsAtStreamEnd;
 
   /**
-   * Why a snapshot that another tool took during the transfer could not be destroyed. Such a
-   * snapshot makes ZFS reject the stream. Null if there was no such failure, or if a clone of the
-   * snapshot caused it.
+   * The error from trying to destroy a snapshot that another tool took during the transfer. It
+   * tells the operator why ZFS rejected the stream. Null if there was no error; an error about the
+   * snapshot having a clone is not recorded.
    */
   private @Nullable String blockingSnapshotReason;
 
@@ -79,9 +79,9 @@ final class ZfsStreamReceiver {
       receiveFull(target.name());
       return;
     }
-    // The ZFS intent log may hold local writes that are not in the dataset yet. Replay it first, so
-    // that ZFS sees those writes and rejects the incoming stream. Otherwise ZFS would silently
-    // discard them.
+    // After a crash, local writes to the replica may exist only in the ZFS intent log, which "zfs
+    // receive" silently discards. Replay the log first. If it held any writes, ZFS sees the replica
+    // as modified and rejects the stream instead of losing them.
     pool.intentLogs.replayIntentLogOncePerProcess(target);
     try {
       pool.zfs.runWithInput(

@@ -28,8 +28,8 @@ record ConflictCopyReport(int count, List<String> newestCopyDescriptions) {
   static final int MAX_LISTED_COPIES = 20;
 
   /**
-   * The size limit for a report's lines, so that the reports of 32 file sets fit into one response.
-   * The first line may exceed it.
+   * The maximum total size of the descriptions in one report, chosen so that the reports of 32 file
+   * sets fit into one response. The first description is included even if it is larger.
    */
   private static final int MAX_BYTES = 4_000;
 

@@ -23,9 +23,8 @@ final class ConflictCopyTracker {
   private final SharedFileSetDependencies context;
 
   /**
-   * The numbers of the versions that need no further comparison with the conflict copies. Each
-   * successfully rolled-out version is compared with the copies, because a copy can be deleted once
-   * a version has the same content.
+   * The numbers of the rolled-out versions that {@link #deleteCopiesMatchingRolledOutVersions} has
+   * already processed, and can therefore skip.
    */
   private final Set<Long> compared = new HashSet<>();
 

@@ -68,8 +68,9 @@ final class FileSetBlobFetcher {
     try (BlobStore.Batch batch = contents.blobs().newBatch()) {
       for (int at = 0; at < missing.size(); at += fetched) {
         onProgress.accept(missing.size() - at);
-        // Request at most twice as many blobs as the last response contained. The other member
-        // looks up every requested hash, even if only a few blobs fit into its response.
+        // A response has limited space, but the other member looks up every requested blob. To
+        // avoid wasted lookups, request at most twice as many blobs as fitted into the last
+        // response.
         int end = Math.min(missing.size(), at + 2 * fetched);
         fetched = fetchNextMissingBlobs(set, manifest, missing.subList(at, end), holders, batch);
       }
