@@ -1,8 +1,8 @@
 package io.ssyncd.session;
 
 /**
- * Identifies a unit whose replication is started and stopped as a whole: one Pound farm ({@code
- * http f1}), or all tables or maps of one record kind ({@code recent *}).
+ * A feed is a group of records whose replication is started and stopped together. It is either one
+ * Pound farm ({@code http f1}), or all tables or maps of one record kind ({@code recent *}).
  *
  * @param kind the record kind
  * @param name the farm's name, or {@value #ALL_TABLES} for any other record kind

@@ -6,9 +6,9 @@ import java.security.SecureRandom;
 import java.util.HexFormat;
 
 /**
- * Creates pseudonyms for session keys in reports and logs, because a key may be a password. A
- * pseudonym is a hash with a random per-process salt, so it is stable until the process exits and a
- * reader of the log cannot test guessed keys against it.
+ * Gives a session key a name that is safe to show in reports and logs, because the key itself may
+ * be a password. This pseudonym is a hash with a random per-process salt. It stays the same until
+ * the process exits, and a reader of the log cannot test guessed keys against it.
  */
 public final class KeyName {
   /**

@@ -20,8 +20,8 @@ public sealed interface SessionRecord permits HttpSession, RecentEntry, OpaqueRe
   long usedMs();
 
   /**
-   * Returns this record with its timestamps shifted by {@code ms} milliseconds, which converts them
-   * to another host's clock. Pound sessions are returned unchanged.
+   * Returns this record with its timestamps moved {@code ms} milliseconds later, which converts
+   * them to another host's clock. Pound sessions are returned unchanged.
    *
    * @param ms how far the other clock is ahead, in milliseconds
    */

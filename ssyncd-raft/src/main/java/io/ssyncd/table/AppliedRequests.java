@@ -28,9 +28,9 @@ final class AppliedRequests {
   private final LinkedHashMap<UUID, RequestResult> requests = new LinkedHashMap<>();
 
   /**
-   * The time at which an operator last cleared or purged each farm, table, map or record kind. The
-   * leader uses these times to keep forwarded records from undoing the deletion. The times are
-   * decoded from the remembered request IDs.
+   * The time at which an operator last cleared or purged each farm, table, map or record kind. A
+   * standby may still hold deleted records and forward them to the leader, which uses these times
+   * to reject them. Each time is encoded in a request ID; see {@link ClearOrPurgeWatermark}.
    */
   private final Map<ClearOrPurgeWatermark.ClearOrPurgeTarget, Long> watermarks = new HashMap<>();
 

@@ -34,11 +34,9 @@ public record ClearOrPurgeWatermark(ClearOrPurgeTarget target, long atMs) {
   private static final Scope NO_FARM = Scope.farm("(purge watermark)");
 
   /**
-   * An operation that changes no record in any ssyncd release, because it clears a farm that does
-   * not exist.
-   *
-   * <p>The time of a purge is replicated in the request ID of a log command. Every command must
-   * contain an operation, so that command uses this one as a placeholder.
+   * A placeholder operation for a log command that only replicates the time of a purge. The time is
+   * encoded in the command's request ID, but every command must also contain an operation. This one
+   * clears a farm that does not exist, so it changes no record in any ssyncd release.
    */
   public static final Entry.Operation.Clear NO_OP =
       new Entry.Operation.Clear(NO_FARM.kind(), NO_FARM);

@@ -6,10 +6,10 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The record count and digest (checksum) of each farm, table and map at one log index. Members
- * compare these values to find out which farm, table or map differs between them. Each member
- * computes its own values, and keeps only those of the newest comparison ({@link TableMark}).
- * Snapshots do not include the values.
+ * The record count and digest (checksum) of each scope (farm, table or map) at a mark: a log entry
+ * that asks the members to compare their state. The values show which farm, table or map differs
+ * between members. Each member computes its own values, and keeps them only for the newest mark
+ * ({@link TableMark}). Snapshots do not include the values.
  *
  * @param index the log index at which the members compare their state
  * @param scopes the farms, tables and maps that held records at that index
@@ -20,8 +20,8 @@ public record MarkedScopes(long index, SortedMap<Scope, Marked> scopes) {
   }
 
   /**
-   * The record count and digest (checksum) of one farm, table or map, at a log index at which the
-   * members compare their state.
+   * The record count and digest (checksum) of one farm, table or map at a mark: a log entry that
+   * asks the members to compare their state.
    *
    * @param records the number of records
    * @param digest the digest of the records as 16 hexadecimal digits, see {@link TableDigest}

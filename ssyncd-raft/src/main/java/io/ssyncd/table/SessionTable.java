@@ -224,17 +224,17 @@ public final class SessionTable implements TableView, StateMachine {
   }
 
   /**
-   * Returns the most recent digest checkpoints, oldest first. A checkpoint is the checksum of the
-   * replicated state at a log index at which the members compare their state.
+   * Returns the checksums of the replicated state at the most recent marks, oldest first. A mark is
+   * a log entry that asks the members to compare their state.
    */
   public List<TableMark> marks() {
     return withReadLock(s -> List.copyOf(s.digestCheckpoints));
   }
 
   /**
-   * Returns the record count and checksum of each farm, table and map, as of the last log entry
-   * that asked the members to compare their state. Returns empty if no such entry was applied since
-   * this member started or loaded a snapshot.
+   * Returns the record count and checksum of each farm, table and map at the last mark: a log entry
+   * that asks the members to compare their state. Returns empty if no mark was applied since this
+   * member started or loaded a snapshot.
    */
   public Optional<MarkedScopes> marked() {
     return withReadLock(s -> Optional.ofNullable(s.lastCheckpointSummary));
@@ -263,9 +263,9 @@ public final class SessionTable implements TableView, StateMachine {
   }
 
   /**
-   * Returns the codes of the optional log entry formats, such as additional record kinds, that the
-   * log has used so far; see {@link EntryCodec#forms}. A member that does not support one of these
-   * formats can no longer take part in the cluster.
+   * Returns the codes of the optional log entry formats ("forms") that the log has used so far,
+   * such as additional record kinds; see {@link EntryCodec#forms}. A member must support all of
+   * them to take part in the cluster.
    */
   public SortedSet<Integer> forms() {
     return withReadLock(s -> Collections.unmodifiableSortedSet(new TreeSet<>(s.forms)));

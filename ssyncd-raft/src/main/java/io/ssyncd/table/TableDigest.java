@@ -12,11 +12,15 @@ import java.util.HexFormat;
  * Computes the digest that members compare to detect diverged state: the sum, modulo 2^64, of the
  * hashes of all records. A sum is independent of order, and deleting a record subtracts its hash.
  *
- * <p>A record's hash covers its scope (kind and name) and its {@link RecordCodec} encoding. The
- * input is consumed in zero-padded, little-endian 8-byte words: {@code h = rotl(h ^ w * A, 29) * B;
- * h ^= h >>> 32}. Each step is invertible, so inputs that differ in one word never collide. The
- * initial state includes the length, and two final multiplications mix the last word. A member's
- * total also includes the epoch, sequence, ingester, feeds and remembered requests.
+ * <p>A record's hash covers its kind, the name of its farm, table or map, and its {@link
+ * RecordCodec} encoding. The input is consumed in zero-padded, little-endian 8-byte words: {@code h
+ * = rotl(h ^ w * A, 29) * B; h ^= h >>> 32}. Each step is invertible, so inputs that differ in one
+ * word never collide. The initial state includes the length, and two final multiplications mix the
+ * last word.
+ *
+ * <p>The digest of the whole state also covers metadata: the {@link TableView#epoch}, the last
+ * batch's sequence number, the member whose changes are accepted, the farms and record kinds that
+ * were started or stopped, and the remembered request IDs.
  *
  * <p>The digest detects accidents such as bugs, disk errors and lost batches. It does not resist
  * deliberate collisions, and only decides whether to raise a warning.

@@ -3,9 +3,9 @@ package io.ssyncd.table;
 import java.util.UUID;
 
 /**
- * The checksum of the replicated state at a log entry that asks the members to compare their state
- * ({@link io.ssyncd.log.Entry.Mark}). Members with identical state have the same digest for the
- * same request.
+ * The checksum of the replicated state at a mark: a log entry that asks the members to compare
+ * their state ({@link io.ssyncd.log.Entry.Mark}). Members with identical state have the same digest
+ * for the same request.
  *
  * @param request the ID of the comparison request
  * @param index the entry's log index

@@ -145,9 +145,9 @@ final class TableState {
         return Outcome.GAP;
       }
       scopes = staged.mergeWithRecordsUsedSinceBackup(scopes);
-      // Start a new epoch, so that changes that the leader proposed before the backup was restored
-      // cannot overwrite the restored records. Each batch of changes carries an epoch number, and
-      // is rejected unless that epoch is the current one.
+      // Reject the leader's changes that are still in flight, so that they cannot overwrite the
+      // restored records. Changing the epoch does this: each batch of changes carries an epoch
+      // number, and is applied only if that number is current.
       epoch = index;
       sequence = 0;
       ingester = null;

@@ -32,8 +32,9 @@ public final class HandoverPolicy {
    * The longest pause between two leadership handovers. The pause doubles after each handover, up
    * to this value.
    *
-   * <p>After leading for this long, a member also removes from {@link #futile} every problem that
-   * it no longer has, because being the leader evidently does not cause that problem.
+   * <p>Also the time for which a member must lead before it concludes that being the leader does
+   * not cause an earlier problem. If the problem is absent by then, it is removed from {@link
+   * #futile}.
    */
   static final Duration STABLE = Duration.ofMinutes(1);
 
@@ -52,8 +53,9 @@ public final class HandoverPolicy {
 
   /**
    * The problems that being the leader seems to cause, keyed by the affected resource, such as a
-   * farm. A problem is listed if it became less severe when this member stepped down. Each value
-   * counts the consecutive handovers after which the problem became less severe.
+   * farm. A problem is listed if it became less severe when this member stepped down. Handing
+   * leadership over is futile for such a problem, because the next leader would probably get it
+   * too.
    */
   private final Map<String, SuspectedLeadershipSideEffect> futile = new HashMap<>();
 
@@ -180,16 +182,17 @@ public final class HandoverPolicy {
   }
 
   /**
-   * Returns whether a handover to the candidate is due, because the candidate would improve a
-   * problem that has lasted for the hold-down time.
+   * Returns whether to hand leadership to the candidate now. The candidate must be better prepared
+   * overall, and must improve a problem that this leader has had for at least {@link
+   * #holdDownNanos}.
    */
   public boolean shouldHandOverNowTo(MemberReadiness candidate) {
     return isHandoverJustified(candidate, this::hasResourceProblemLastedForHoldDownTime);
   }
 
   /**
-   * Returns whether handing leadership to the candidate would end an outage on this member. Only
-   * outages that have lasted for the hold-down time count.
+   * Returns whether handing leadership to the candidate would end an outage that this member has
+   * had for at least {@link #holdDownNanos}.
    */
   public boolean wouldHandoverEndPersistentOutage(MemberReadiness candidate) {
     return MemberReadinessRanking.hasFewerOutages(candidate, own)

@@ -124,9 +124,9 @@ public final class MemberReadinessRanking {
   /**
    * Returns how severely a failover to a member would affect clients; higher is worse.
    *
-   * <p>Losing existing sessions and not replicating new sessions rank equally. Otherwise a leader
-   * that cannot replicate new sessions could hand over to a member that would lose the existing
-   * ones.
+   * <p>Two faults are equally severe: losing existing sessions, and not replicating new ones. A
+   * leader that cannot replicate new sessions therefore does not hand over to a member that would
+   * lose the existing ones.
    */
   static int severity(Readiness readiness) {
     return switch (readiness.impact()) {

@@ -211,13 +211,14 @@ public final class ReadinessMonitor {
   }
 
   /**
-   * Returns the readiness "catching up" if sessions that a standby forwarded are overdue to reach
-   * the leader's proxy or kernel. Otherwise returns "ready".
+   * Returns "catching up" if the forwarding of sessions is behind schedule, and otherwise "ready".
+   * A standby forwards the sessions that were created on its host to the leader, which writes them
+   * to its own proxy or kernel.
    */
   private Readiness readinessOfSessionForwarding(long nowNanos) {
-    // A leader that runs ssyncd 1.0.0 rejects all forwarded sessions, and is recognised by not
-    // reporting its readiness. With such a leader, pending forwarded sessions do not count as a
-    // readiness problem.
+    // Ignore the backlog of sessions to forward if the leader runs ssyncd 1.0.0, because that
+    // release never accepts sessions from a standby. Such a leader is recognised by its status
+    // message, which contains no readiness.
     boolean leaderMerges =
         inputs
             .members()

@@ -185,9 +185,8 @@ public final class TrackFileUpdater {
             now, describeWhyPeerMayBeServingClients(), view, nanos);
     if (now.value() == TrackFile.READY) {
       // Lower the track value from READY (100) to DEGRADED (50) if some records could not be
-      // written to Pound or the kernel. The member's readiness, which was applied above, does not
-      // cover all such failures. It does not reflect a full kernel table, and a plug-in might
-      // report no readiness at all.
+      // written to Pound or the kernel. adjustForReadiness above misses some of these failures,
+      // such as a full kernel table, or a failure in a plug-in that does not report readiness.
       String refused = feeds.describeRecordsThatFailedToRestore();
       now =
           refused == null
@@ -227,7 +226,11 @@ public final class TrackFileUpdater {
         : TrackFileValuePolicy.ReadinessRank.BEST;
   }
 
-  /** Adjusts the track file value so that a change of leader moves the VIP at most once. */
+  /**
+   * Adjusts the track file value so that a change of leader moves the VIP at most once. A new
+   * leader delays taking the VIP from a holder that may still be healthy. A former leader keeps the
+   * VIP until its successor is ready.
+   */
   private TrackFileValuePolicy.TrackFileValue adjustForHandover(
       TrackFileValuePolicy.TrackFileValue baseValue,
       PromotionState.PromotionSnapshot promotionSnapshot,
@@ -316,9 +319,8 @@ public final class TrackFileUpdater {
   }
 
   /**
-   * Returns the reason to suspect that another member is serving clients while the replicated state
-   * is still empty. Those clients' sessions would exist only on that member. Returns null in any of
-   * these cases:
+   * Explains why another member may be serving clients whose sessions have never been replicated.
+   * Taking the VIP from that member would lose those sessions. Returns null in any of these cases:
    *
    * <ul>
    *   <li>The replicated state already has records.

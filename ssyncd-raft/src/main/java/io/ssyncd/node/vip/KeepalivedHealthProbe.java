@@ -14,9 +14,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class KeepalivedHealthProbe {
   /**
-   * The number of unread bytes on keepalived's VRRP socket at which keepalived counts as hung. A
-   * hang is normally detected because the number keeps growing, but it stops growing once the
-   * socket buffer is full.
+   * keepalived counts as hung if its VRRP sockets hold at least this many unread bytes. The usual
+   * sign of a hang is a growing receive queue. This threshold also catches a queue that is full and
+   * cannot grow.
    */
   private static final long LONG_QUEUE_BYTES = 64 * 1024;
 
@@ -79,8 +79,9 @@ final class KeepalivedHealthProbe {
    * keepalived reads VRRP packets immediately, even in FAULT, so a growing number means that it
    * hangs.
    *
-   * <p>A small, constant number is harmless. A packet can reach keepalived's sending socket before
-   * the socket's filter is attached, and keepalived never reads that packet.
+   * <p>A small, constant number is harmless. keepalived never reads the socket that it uses for
+   * sending, and attaches a filter to drop incoming packets. A packet that arrives before the
+   * filter is attached stays unread forever.
    */
   private void detectHangFromVrrpReceiveQueue(long unreadBytes) {
     boolean grew = lastUnreadBytes > 0 && unreadBytes > lastUnreadBytes;

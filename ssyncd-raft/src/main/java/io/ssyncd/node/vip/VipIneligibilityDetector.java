@@ -32,12 +32,12 @@ final class VipIneligibilityDetector {
   static final Duration VRRP_STATE_DELAY = Duration.ofSeconds(2);
 
   /**
-   * How long this host counts as unable to take the VIP after a failed keepalived check has lowered
-   * its VRRP priority to 1, the minimum.
+   * How long VRRP priority 1, the minimum, still counts as a failed keepalived check after ssyncd
+   * has itself lowered the priority.
    *
-   * <p>A timeout is needed, because the priority may never rise on its own. ssyncd reacts to the
-   * failed check by subtracting 50 through the track file. If the configured priority is 51 or
-   * less, that subtraction alone keeps the priority at 1, even after the check has recovered.
+   * <p>ssyncd reacts to a failed check by subtracting 50 through the track file. If the configured
+   * priority is 51 or less, that subtraction alone keeps the priority at 1. Without this timeout,
+   * ssyncd would never notice that the check has recovered.
    */
   static final Duration LOW_PRIORITY_RETENTION = Duration.ofMinutes(1);
 

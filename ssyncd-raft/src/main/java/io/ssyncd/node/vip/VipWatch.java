@@ -50,8 +50,8 @@ public final class VipWatch {
     }
 
     /**
-     * Returns the name of an interface on the address's subnet if all interfaces on that subnet are
-     * down, and empty otherwise.
+     * Checks whether all of this host's interfaces on the address's subnet are down. If so, returns
+     * the name of one of them. Otherwise returns empty.
      */
     default Optional<String> findDownInterface(InetAddress address) throws SocketException {
       return Optional.empty();

@@ -26,8 +26,9 @@ public final class PackedMap {
   private long bytes;
 
   /**
-   * Incremented whenever a copy-on-write view is created. A segment with an earlier generation may
-   * be shared with a view, so that segment must be copied before a write.
+   * The number of copy-on-write views created so far. Each segment stores the value that this
+   * counter had when the segment was created. A segment with a lower value may be shared with a
+   * view, so it must be copied before a write.
    */
   private final AtomicLong viewGeneration = new AtomicLong();
 

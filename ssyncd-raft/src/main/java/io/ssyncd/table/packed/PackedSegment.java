@@ -51,8 +51,8 @@ final class PackedSegment {
   }
 
   /**
-   * Returns the copy-on-write generation in which the segment was created; see {@link
-   * PackedMap#copyOnWriteView}.
+   * Returns how many copy-on-write views of the map had been created when this segment was created.
+   * Any later view may share the segment; see {@link PackedMap#copyOnWriteView}.
    */
   static long copyOnWriteGeneration(byte[] segment) {
     return (long) LONG.get(segment, 0);

@@ -151,8 +151,8 @@ final class NftDesiredElements {
   }
 
   /**
-   * Returns whether a local element was deleted from the replicated state after its last packet on
-   * this host.
+   * Returns whether the cluster deleted this element's record, and the element's client has sent no
+   * packet to this host since the deletion.
    */
   boolean wasDeletedInClusterAfterLastLocalUse(Element localElement, long nowMs) {
     NftEntry entry = NftEntry.of(map, localElement, nowMs);

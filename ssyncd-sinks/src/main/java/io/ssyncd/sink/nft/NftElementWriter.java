@@ -42,9 +42,9 @@ final class NftElementWriter {
   private static final int MAX_ATTEMPTS = 20;
 
   /**
-   * The kernel starts an element's timeout only when the write completes, so a slow write delays
-   * the expiry. After a write that takes longer than this, the expiry times of its elements are
-   * checked and corrected.
+   * A write to an nftables map counts as slow if it takes longer than this. The kernel starts an
+   * element's timeout only when the write completes, so the elements of a slow write may expire too
+   * late. Their expiry times are therefore checked and corrected.
    */
   private static final long SLOW_MS = 20;
 
@@ -183,8 +183,8 @@ final class NftElementWriter {
    * kernel starts an element's timeout only when the write completes, so the expiry can be late by
    * up to the write's duration.
    *
-   * <p>A longer delay cannot come from the slow write. It means that a packet has refreshed the
-   * element, so that element is left unchanged.
+   * <p>If an element's expiry is later than the slow write can explain, client traffic has
+   * refreshed the element. Such an element is left unchanged.
    */
   private void rewriteElementsThatWouldExpireTooLate(List<Element> sent, long writeDurationMs)
       throws IOException, InterruptedException, FencedException {

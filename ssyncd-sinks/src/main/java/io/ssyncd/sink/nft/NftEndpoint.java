@@ -45,12 +45,12 @@ public final class NftEndpoint implements Endpoint {
   private final NftReadiness check;
   private final ReadinessPoller readiness;
 
-  /** Creates an endpoint for the maps of the running kernel. */
+  /** Creates the reader and writer for the nftables maps of the running kernel. */
   public NftEndpoint(NftConfig config) {
     this(config, HostMaps::open);
   }
 
-  /** Creates an endpoint that accesses the maps through {@code opener}. */
+  /** Creates a reader and writer that access the nftables maps through {@code opener}. */
   NftEndpoint(NftConfig config, MapsOpener opener) {
     this.maps = new SharedNftConnection(opener);
     NftMapContentLossDetector written = new NftMapContentLossDetector(maps);

@@ -60,10 +60,9 @@ final class NftMapContentLossDetector {
   private final Set<Scope> mapsWithLostElements = ConcurrentHashMap.newKeySet();
 
   /**
-   * Whether this member is still a follower, and may therefore check for lost elements. That check
-   * must not run on the leader. {@link #drainMapsNeedingRewrite} sets the flag, because only
-   * followers call that method. {@link #markMapsWithLostElementsForRewrite} tests and clears the
-   * flag.
+   * Whether {@link #drainMapsNeedingRewrite} was called since the last check for lost elements.
+   * Only followers call that method. {@link #markMapsWithLostElementsForRewrite} skips the check
+   * unless this flag is set, so the checks stop when this member becomes leader.
    */
   private final AtomicBoolean polledSinceVerify = new AtomicBoolean();
 

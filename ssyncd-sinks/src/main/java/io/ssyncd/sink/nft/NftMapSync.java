@@ -154,9 +154,9 @@ final class NftMapSync {
   /**
    * Reads the nftables map's current elements from the kernel.
    *
-   * <p>The kernel's listing can omit existing elements. A replicated element that the poller found
-   * in its last scan, but that the listing lacks, would count as deleted on this host. This method
-   * therefore looks up each such element by key to confirm that it is gone.
+   * <p>The kernel's listing can omit elements that exist, and an omission must not be mistaken for
+   * a deletion. This method therefore looks up by key each replicated element that seems to have
+   * disappeared since the last poll of the map.
    */
   private void loadExistingElements(NftElementWriter writer) throws IOException {
     Optional<Collection<Bytes>> keys = wanted.keysToLookUpInKernel();
@@ -195,9 +195,9 @@ final class NftMapSync {
         deletedLocally++;
       } else if (current == null && wanted.wasDeletedInClusterDuringWrite(each, now)) {
         // Do not restore an element that was deleted from the replicated state during this write.
-        // The order of the checks matters. The seenByPoller check above detects a local deletion
-        // only until it commits, and wasDeletedInClusterDuringWrite only after it commits. In the
-        // opposite order, both would miss a deletion that commits between them.
+        // Keep this check after the seenByPoller check. That check detects a deletion on this host
+        // until Raft commits it, and this check detects it afterwards. In the opposite order, a
+        // deletion that commits between the two checks would be missed.
         tally.unchanged(1);
       } else if (!isValidBackend.test(each.data())) {
         tally.refused(
@@ -245,9 +245,8 @@ final class NftMapSync {
    * Returns whether an element must be removed from the local nftables map because it was deleted
    * from the replicated state after its last use.
    *
-   * <p>An element is never removed if this host's poller found it in its last scan. The poller runs
-   * only while this host replicates the map's changes, and the local map then takes precedence over
-   * the replicated state.
+   * <p>While this host polls the map to replicate its changes, the local map takes precedence over
+   * the replicated state. An element that the last poll found is therefore never removed.
    */
   private boolean shouldRemoveBecauseDeletedInCluster(Element current) {
     return !seenByPoller.test(current.key())

@@ -211,9 +211,9 @@ final class NftReadiness implements ReadinessPoller.Check {
         key.contains(FieldType.IPV6_ADDR)
             || (!key.contains(FieldType.IPV4_ADDR) && !activeRules.hasIpv4DnatRule());
     // Require IP forwarding only if this map's IP version is in use, because hosts often load IPv4
-    // and IPv6 rules but serve only one version. The version is in use if the map has replicated
-    // records. If no map in the table has records yet, assume that IPv4 is in use, and that IPv6 is
-    // in use unless the table has an IPv4 DNAT rule.
+    // and IPv6 rules but serve only one version. A map with replicated records is in use. If none
+    // of the table's maps has records yet, assume that all are in use, except for an IPv6 map in a
+    // table that has an IPv4 DNAT rule.
     boolean inUse =
         mapsWithRecords.contains(map.name())
             || (mapsWithRecords.stream().noneMatch(other -> tableNameOfMap(other).equals(table))

@@ -24,8 +24,8 @@ import java.util.Optional;
 record NftRecordsToWrite(
     Collection<SessionRecord> records, Optional<List<OpaqueKey>> deletedKeys, int unchangedCount) {
   /**
-   * The entire nftables map is listed if more than one in this many records has changed. Listing is
-   * then cheaper than looking up each changed key.
+   * If more than 1/FULL_SCAN_RATIO of the records have changed, ssyncd lists the entire nftables
+   * map, because that is cheaper than looking up each changed key.
    */
   private static final int FULL_SCAN_RATIO = 2 * NftMapSync.LOOKUP_COST_RATIO;
 

@@ -44,7 +44,10 @@ public final class NftSection {
     OFF
   }
 
-  /** Parses the section and returns the endpoint factory for the configured maps. */
+  /**
+   * Parses the {@code nft} section, and returns a factory for the reader and writer of the
+   * configured nftables maps.
+   */
   public static NftEndpoints read(KindSettings nft) {
     List<String> globs = nft.strings("maps", List.of());
     if (globs.isEmpty() && nft.bool("enabled", false)) {

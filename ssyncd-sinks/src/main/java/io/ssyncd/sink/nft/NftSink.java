@@ -248,10 +248,10 @@ public final class NftSink implements SessionSink {
     }
     Optional<RecentToNftConverter> recent = scopes.findXtRecentConverterForMap(mapName);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, mapName));
-    // A follower's background write compares only the records that changed since the last write,
-    // because only ssyncd changes the map on a follower. The exception is the follower's periodic
-    // full write, for which order.scopes() is empty. That write and all other kinds of write
-    // compare every record.
+    // On a follower, only ssyncd changes the map, so a background write (order.routine()) needs to
+    // compare only the records that changed since the last write. Compare every record for any
+    // other write, for the periodic write of all maps (order.scopes() is empty), and for a map that
+    // is also filled from xt_recent tables.
     Map<SessionKey, SessionRecord> recordsByKey =
         order.routine() && recent.isEmpty() ? NftRecordsToWrite.byKey(records) : Map.of();
     NftRecordsToWrite changed =

@@ -30,8 +30,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The server that replicates records to legacy backups (standbys that run the C++ ssyncd), in place
- * of a legacy master. The port is open only on the leader, because a legacy backup discards all its
- * sessions as soon as its connection is accepted.
+ * of a legacy master. A legacy backup discards all its sessions as soon as its connection is
+ * accepted, and expects a current copy in return. The port is therefore open only on the leader.
  *
  * <p>All state is confined to one thread unless noted otherwise. Each connection has its own sender
  * thread and receiver thread.
@@ -123,8 +123,8 @@ public final class BackupListener implements AutoCloseable {
   }
 
   /**
-   * Schedules a check of whether this member is the leader, to open or close the port. May be
-   * called from any thread, and returns immediately.
+   * Asks this server to look again at whether this member is the leader, and to open or close its
+   * port accordingly. May be called from any thread, and returns without waiting for the check.
    */
   public void look() {
     try {

@@ -10,8 +10,9 @@ import java.io.IOException;
 @FunctionalInterface
 public interface Stamps {
   /**
-   * Returns the entry's most recent timestamps in this host's jiffies, oldest first. They are not
-   * converted to the backup's jiffies, because a legacy master does not convert them either.
+   * Returns the entry's most recent timestamps in this host's jiffies, oldest first. The receiving
+   * standby has a different jiffies counter, but the values are not adjusted for it. The C++ ssyncd
+   * does not adjust them either.
    *
    * @throws IOException if this host's jiffies counter cannot be read
    */

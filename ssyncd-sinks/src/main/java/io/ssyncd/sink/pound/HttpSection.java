@@ -19,7 +19,8 @@ public final class HttpSection {
   private HttpSection() {}
 
   /**
-   * Parses the section and returns the endpoint factory for the farms.
+   * Parses the {@code http} section, and returns a factory for the reader and writer of each farm's
+   * Pound sessions.
    *
    * @param maxSessions the maximum number of replicated sessions
    * @param data the daemon's data directory

@@ -344,9 +344,9 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Scans for replicated sessions that this host's Pound would refuse. Read the scan's result from
-   * {@link UnrestorablePoundSessionDetector#readiness}, because it depends on the current Raft
-   * role.
+   * Scans for replicated sessions that this host's Pound would refuse. The result is not returned,
+   * because a cached result would be wrong after a change of Raft role. Get it from {@link
+   * UnrestorablePoundSessionDetector#readiness} instead.
    *
    * @return always READY, only because the {@link ReadinessPoller} that runs this method requires a
    *     value

@@ -11,12 +11,15 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/** Queues the sessions that Pound has lost for the next write, and counts them. Thread-safe. */
+/**
+ * Counts the sessions that Pound has deleted or failed to store, and queues them to be written to
+ * Pound again. Thread-safe.
+ */
 final class PoundSessionRewriteTracker {
   /**
-   * The number of replicated sessions that a standby's Pound may lose before ssyncd rewrites them
-   * without waiting for the next scheduled write. Sessions that are still missing at a failover
-   * must be written then. This limit lets the failover finish within one second.
+   * When a standby's Pound has lost this many replicated sessions, ssyncd writes them back ahead of
+   * schedule. A failover has to write all missing sessions first, and this limit lets it finish
+   * within one second.
    */
   private static final int FAILOVER_DELAY_THRESHOLD = 2_000;
 
@@ -25,9 +28,9 @@ final class PoundSessionRewriteTracker {
   private final AtomicInteger count = new AtomicInteger();
 
   /**
-   * The replicated state, if the last write to Pound was a follower's background write; otherwise
-   * null. It is used to look up a session that Pound has deleted. A session that has also expired
-   * in the replicated state need not be written again.
+   * The replicated state, used to check whether a session that Pound deleted has expired and so
+   * need not be written again. Null unless the last write to Pound was a follower's background
+   * write.
    */
   private volatile @Nullable TableView standbyTable;
 
@@ -65,7 +68,10 @@ final class PoundSessionRewriteTracker {
     }
   }
 
-  /** Returns whether this standby's Pound has lost enough sessions to delay a failover. */
+  /**
+   * Returns whether this standby's Pound has lost so many sessions that writing them back would
+   * slow down a failover.
+   */
   boolean shouldDelayFailoverForLostSessions() {
     return standbyTable != null && count.get() >= FAILOVER_DELAY_THRESHOLD;
   }

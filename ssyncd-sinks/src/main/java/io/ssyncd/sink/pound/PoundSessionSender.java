@@ -17,9 +17,9 @@ import java.util.concurrent.TimeUnit;
 /**
  * Sends sessions to Pound in chunks of complete protocol frames.
  *
- * <p>A follower's background write keeps at most one chunk in flight. If the follower is elected
- * leader, it must wait until Pound has processed all chunks that it has already sent. Pound does
- * that slowly: storing a session costs about forty times as much as listing it in a dump.
+ * <p>A follower's background write keeps at most one chunk in flight, so that a failover does not
+ * have to wait for Pound to process a backlog. Pound stores sessions slowly: storing one costs
+ * about forty times as much as listing it in a dump.
  *
  * <p>If Pound is serving clients, a background write also pauses after each chunk, for as long as
  * that chunk took.

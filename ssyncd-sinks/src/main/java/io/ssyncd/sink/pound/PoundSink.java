@@ -63,14 +63,15 @@ public final class PoundSink implements SessionSink {
   private static final Duration MAX_DUMP_AGE = Duration.ofSeconds(2);
 
   /**
-   * The maximum number of sessions that a newly elected leader rewrites to Pound only because
-   * Pound's copy has a slightly older timestamp; see {@link PoundWritePlan}.
+   * The maximum number of timestamp refreshes in a newly elected leader's write to Pound. A refresh
+   * rewrites a session that Pound already has, only to advance its timestamp slightly; see {@link
+   * PoundWritePlan}.
    */
   private static final int MAX_PROMOTION_REFRESHES = 1_000;
 
   /**
-   * The maximum number of sessions that one background write on a follower rewrites to Pound only
-   * because Pound's copy has a slightly older timestamp.
+   * The maximum number of timestamp refreshes in one background write on a follower. A refresh
+   * rewrites a session that Pound already has, only to advance its timestamp slightly.
    */
   private static final int MAX_STANDBY_SYNC_REFRESHES = 100;
 
@@ -241,9 +242,9 @@ public final class PoundSink implements SessionSink {
     if (order.dryRun()) {
       planWrite(order, null, farm, description, tally, before);
     } else {
-      // The sessions must be written to Pound again after the system clock jumps. A jump shows as a
-      // difference between the current clock offset and a stored baseline. Read the offset before
-      // the write. If the rewrite succeeds, that offset becomes the new baseline.
+      // After a forward clock jump, all sessions must be written to Pound again. Read the clock's
+      // offset before writing, and mark only that offset as handled afterwards. A second jump
+      // during the write is thus still detected.
       long clockErrorMs = link.timestampConverter().clockOffsetMs();
       boolean afterClockStep = link.timestampConverter().needsSessionRewriteAfterClockStep();
       boolean incremental = (order.routine() || order.promotion()) && !link.isUnwritten();
@@ -389,9 +390,9 @@ public final class PoundSink implements SessionSink {
    *   <li>a write while Pound serves clients
    * </ul>
    *
-   * <p>After an interrupted write, Pound sends no session events until the next dump. A follower
-   * needs the events to tell whether Pound is serving clients. In that situation, a follower
-   * requests a dump and skips the current write.
+   * <p>After an interrupted write, Pound sends no session events until the next dump. Without
+   * events, a follower cannot tell whether its Pound is serving clients. The follower therefore
+   * requests a dump to restart the events, and skips the current write.
    */
   private Dump reuseOrRequestSessionDump(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {

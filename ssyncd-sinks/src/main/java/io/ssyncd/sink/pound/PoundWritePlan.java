@@ -109,9 +109,9 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
    * Returns whether writing the session would only advance its timestamp in Pound, by less than a
    * quarter of the session's TTL.
    *
-   * <p>Such writes may be skipped, because busy sessions cause enough of them to overload Pound.
-   * Pound then expires the session slightly early, which affects only a client that returns in the
-   * last quarter of the TTL.
+   * <p>Such writes may be skipped, because writing every timestamp update of busy sessions would
+   * overload Pound. With the older timestamp, Pound expires the session slightly early. That
+   * affects only a client that stays idle for more than three quarters of the TTL.
    */
   private static boolean differsOnlyBySmallTimestampAdvance(
       HttpSession inPound, HttpSession sessionToWrite, PoundFarm farm, long nowMs) {

@@ -40,16 +40,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class UnrestorablePoundSessionDetector {
   /**
-   * How long a backend counts as in use on the leader after the leader last replicated a session
-   * for it.
+   * After the leader replicates a session, it is assumed to keep using that session's backend for
+   * this long.
    */
   private static final Duration BACKEND_IN_USE_PERIOD = Duration.ofMinutes(1);
 
   /**
-   * The maximum size of {@link #usedNanos}, which tracks the backends that this host lacks but the
-   * leader uses. The limit bounds memory use. For a backend beyond the limit, ssyncd cannot see
-   * that the leader uses it. Its sessions then make this host not ready only if this host's
-   * pound.cfg differs from the leader's.
+   * Limits memory use by capping the number of tracked backends that this host lacks; see {@link
+   * #usedNanos} and {@link #removedEverywhere}. Sessions of further missing backends are reported
+   * only if this host's pound.cfg differs from the leader's.
    */
   private static final int MAX_BACKENDS = 4096;
 
@@ -151,9 +150,9 @@ final class UnrestorablePoundSessionDetector {
    * Returns whether this host's Pound would accept the replicated sessions, as of the last scan.
    * Thread-safe.
    *
-   * <p>The result depends on the member's role. The leader's pound.cfg defines which backends
-   * exist, so only a follower can lack a backend. Each scan computes the result for both roles, so
-   * that a new leader does not report its result as a follower and give up leadership.
+   * <p>A missing backend is a problem only on a follower, because the leader's pound.cfg defines
+   * which backends exist. Each scan computes a result for both roles. Otherwise a newly elected
+   * leader would keep reporting the problem until the next scan, and might give up leadership.
    */
   Readiness readiness() {
     return leadersDigest.isPresent() ? asFollower : asLeader;

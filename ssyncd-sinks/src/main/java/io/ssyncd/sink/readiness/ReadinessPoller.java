@@ -30,9 +30,9 @@ public final class ReadinessPoller implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /**
-   * The longest normal gap between two calls of {@link #currentReadiness}. A longer gap means that
-   * the entire process was paused. At most this much of each gap counts towards the {@link
-   * #TIMEOUT} of a running check, so that a pause cannot cause a timeout.
+   * Prevents a pause of the entire process from causing a {@link #TIMEOUT}. A check's running time
+   * is measured by adding up the gaps between calls of {@link #currentReadiness}. Each gap is
+   * capped at this value, because a longer gap means that the process was paused.
    */
   private static final long MAX_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 

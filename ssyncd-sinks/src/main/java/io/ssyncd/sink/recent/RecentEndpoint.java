@@ -36,12 +36,12 @@ public final class RecentEndpoint implements Endpoint {
   private final RecentTableReadinessCheck check;
   private final ReadinessPoller readiness;
 
-  /** Creates an endpoint for the xt_recent tables of the running kernel. */
+  /** Creates the reader and writer for the xt_recent tables of the running kernel. */
   public RecentEndpoint(RecentConfig config) {
     this(new KernelTables(config));
   }
 
-  /** Creates an endpoint for the given tables. */
+  /** Creates the reader and writer for the given xt_recent tables. */
   public RecentEndpoint(KernelTables tables) {
     this.tables = tables;
     this.source = new RecentSource(tables);

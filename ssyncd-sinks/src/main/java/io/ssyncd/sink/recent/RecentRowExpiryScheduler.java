@@ -50,7 +50,8 @@ import org.slf4j.LoggerFactory;
  */
 final class RecentRowExpiryScheduler implements AutoCloseable {
   /**
-   * The maximum number of rows that await removal. Further rows stay until the kernel drops them.
+   * The maximum number of xt_recent rows that ssyncd tracks in order to remove them when they
+   * expire. Rows beyond this limit stay until the kernel drops them.
    */
   static final long MAX_PENDING_ROWS = 1_000_000;
 
@@ -58,8 +59,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
   private static final long LONGEST_PAUSE_MS = 60_000;
 
   /**
-   * The ratio of the pause after a sweep to the sweep's duration. The pause is then limited to the
-   * range from {@link #PAUSE_MS} to {@link #LONGEST_PAUSE_MS}.
+   * After each scan for expired rows, the scheduler pauses for this many times the scan's duration,
+   * but for at least {@link #PAUSE_MS} and at most {@link #LONGEST_PAUSE_MS}.
    */
   private static final int PAUSE_TO_WORK_RATIO = 10;
 

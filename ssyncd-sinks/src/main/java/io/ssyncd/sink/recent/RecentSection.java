@@ -17,7 +17,10 @@ import java.util.Optional;
 public final class RecentSection {
   private RecentSection() {}
 
-  /** Parses the section and returns the endpoint factory for the configured tables. */
+  /**
+   * Parses the {@code recent} section, and returns a factory for the reader and writer of the
+   * configured xt_recent tables.
+   */
   public static RecentEndpoints read(KindSettings recent) {
     RecentConfig fallback = RecentConfig.defaults();
     RecentConfig tables =

@@ -39,17 +39,16 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
   private static final Pattern GLOB = Pattern.compile("[*?\\[{\\\\]");
 
   /**
-   * The minimum time for which the replicated entries must exceed the capacity of this host's
-   * xt_recent table before the table is reported as too small. Exceeding it briefly is normal,
-   * because the leader needs time to replicate the evictions from its own full table.
+   * The minimum grace period before this host's xt_recent table is reported as too small for the
+   * replicated entries. A brief excess of entries is normal: when the leader's table is full, a new
+   * entry is replicated before the deletion of the entry that it evicted.
    */
   private static final long MIN_EVICTION_LAG_MS = 1_500;
 
   /**
-   * A test of whether the leader's xt_recent table is larger than this host's. The readiness check
-   * picks a replicated entry that does not fit into this host's table, and waits. A leader whose
-   * table is no larger evicts the entry in that time. If the entry is still replicated afterwards,
-   * the leader's table is larger.
+   * A replicated entry that does not fit into this host's xt_recent table. The readiness check
+   * watches the entry for a grace period. If the entry disappears, the leader had no space for it
+   * either. If it stays, the leader's table is larger than this host's.
    *
    * @param entry the replicated entry that does not fit
    * @param sinceNanos when the wait began

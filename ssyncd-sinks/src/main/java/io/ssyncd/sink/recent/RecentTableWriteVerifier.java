@@ -89,9 +89,10 @@ final class RecentTableWriteVerifier {
    * Returns whether a timestamp read back from the kernel, in jiffies, matches the wall-clock time
    * that ssyncd wrote.
    *
-   * <p>The kernel's jiffies counter can lag, so the written time may be ahead of the counter. The
-   * kernel then stores the counter's value instead. In that case, any timestamp between the
-   * observed counter and the written time matches.
+   * <p>The kernel's jiffies counter can lag behind real time, so a written timestamp may appear to
+   * be in the future. The kernel replaces such a timestamp with the current counter. This method
+   * therefore also accepts any value from ssyncd's reading of the counter up to the written
+   * timestamp.
    */
   private static boolean timestampMatches(
       long kernelJiffies, long wallMs, JiffiesMoment clockReference) {

@@ -182,9 +182,9 @@ final class RecentWritePlan {
     }
 
     /**
-     * Returns whether the cluster deleted this xt_recent row's entry after the row last saw a
-     * packet. Always false on the leader, whose kernel table takes precedence over the replicated
-     * state.
+     * Returns whether the cluster deleted this xt_recent row's entry, and the row's client has sent
+     * no packet to this host since the deletion. Always false on the leader, whose kernel table
+     * takes precedence over the replicated state.
      */
     boolean wasDeletedInClusterAfterLastLocalUse(RecentRow row) {
       OptionalLong dropped = droppedMs.apply(row.address());
