@@ -24,6 +24,14 @@ import java.util.stream.IntStream;
  * <p>The baseline copies the same data without ssyncd, through two plain pipes from {@code btrfs
  * send} to {@code btrfs receive}. Each copy uses new file systems and daemons, and ends when the
  * receivers have synced to disk.
+ *
+ * <p>The JSON results give three times for copying the dataset's 1,000 files:
+ *
+ * <ul>
+ *   <li>{@code pipeS}: the baseline.
+ *   <li>{@code unlimitedS}: ssyncd without a bandwidth limit ({@code limit = off}).
+ *   <li>{@code limitedS}: ssyncd with the default bandwidth limit.
+ * </ul>
  */
 final class DatasetCopyBenchmark {
   private static final String SET = "bench";

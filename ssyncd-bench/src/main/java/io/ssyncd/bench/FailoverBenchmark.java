@@ -14,6 +14,18 @@ import org.awaitility.Awaitility;
 /**
  * Measures how long clients are without service when the serving balancer crashes, and whether they
  * reach their previous backends afterwards.
+ *
+ * <p>The outage is the longest gap between two responses to the clients. In the JSON results, these
+ * times are measured from the start of the outage:
+ *
+ * <ul>
+ *   <li>{@code withoutServiceMs}: until the next response.
+ *   <li>{@code electedMs}: until a new leader is elected.
+ *   <li>{@code writtenMs}: until the new leader has written the sessions to its Pound.
+ *   <li>{@code addressMs}: until the new leader holds the VIP and starts to replicate new sessions.
+ * </ul>
+ *
+ * <p>{@code atAnotherBackend} counts the responses from a wrong backend, over all rounds.
  */
 final class FailoverBenchmark {
   /** The number of successful responses after which the service counts as available. */

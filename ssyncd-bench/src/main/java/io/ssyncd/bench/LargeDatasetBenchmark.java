@@ -20,8 +20,21 @@ import java.util.Optional;
 
 /**
  * Times the main operations on a replicated btrfs dataset of many small files, with default
- * settings: starting replication, the first copy, a small change, a planned handover, a failover,
- * and the return of the killed member. The contents are verified between the timed phases.
+ * settings. The contents are verified between the timed phases. The JSON results include:
+ *
+ * <ul>
+ *   <li>{@code startS}: the duration of {@code ssyncdctl data start}, which turns replication on.
+ *   <li>{@code firstCopyS}: the time for the initial copy to both followers.
+ *   <li>{@code firstCopyElections}: the number of Raft elections during the initial copy. Each
+ *       election restarts the copy.
+ *   <li>{@code changeS}: the time to replicate 100 rewritten files.
+ *   <li>{@code handoverS}: the time for a leadership transfer while 100 files are still
+ *       unreplicated.
+ *   <li>{@code failoverS}: the time from killing the leader until the dataset is writable on the
+ *       new leader.
+ *   <li>{@code rejoinS}: the time from restarting the killed member until its replica is up to
+ *       date.
+ * </ul>
  */
 final class LargeDatasetBenchmark {
   private static final String SET = "bench";

@@ -11,6 +11,20 @@ import java.util.function.Function;
 /**
  * Measures, in several rounds, a cluster's startup time, its replication latency just after startup
  * and in steady state, and the catch-up time of a killed follower.
+ *
+ * <p>A session's latency is the time from its scheduled creation until all three members have
+ * reported it in their {@code ssyncdctl watch} streams. The JSON results include:
+ *
+ * <ul>
+ *   <li>{@code startS}: the time from starting the daemons until a leader replicates sessions.
+ *   <li>{@code first15sP50Ms}: the median latency in the first 15 s, at 1,000 sessions per second.
+ *   <li>{@code p50Ms}, {@code p99Ms}: the latency percentiles in the next 8 s, at the same rate.
+ *   <li>{@code toMajorityP50Ms}: the median time until two members have reported a session.
+ *   <li>{@code p50MsAt20}: the median latency during 4 s at 20 sessions per second.
+ *   <li>{@code toldLateP99Ms}: how far behind schedule the load generator created the sessions.
+ *   <li>{@code killedMemberAgreesS}: the time from restarting a killed follower until its log index
+ *       and state checksum match those of the other members.
+ * </ul>
  */
 final class LatencyBenchmark {
   private static final int RATE = 1_000;

@@ -81,8 +81,8 @@ final class ReplicationPauseMonitor implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    // Stop the Pound simulator from creating sessions. Its "rate" command creates sessions and
-    // replaces any running "rate" command, so send one that finishes almost at once.
+    // Stop the load from the Pound simulator. A new "rate" command replaces the running one, so
+    // request just one session per second for one second, and wait for that to finish.
     pound.runSimulatorCommand("rate 1 1 end");
     pound.runSimulatorCommand("wait");
     for (WatchStream stream : streams) {

@@ -17,6 +17,24 @@ import java.util.stream.Stream;
  * Measures how resource use and recovery times grow with the number of sessions, by filling one
  * cluster to each size in turn. The simulated Pounds accept writes instantly, unlike real ones, so
  * the times cover only ssyncd.
+ *
+ * <p>The JSON results for each size include:
+ *
+ * <ul>
+ *   <li>{@code sessionsPerSecond}: the replication rate of the sessions added last (at most
+ *       50,000).
+ *   <li>{@code processorUsASession}: the CPU microseconds that the three daemons together spent on
+ *       each of those sessions.
+ *   <li>{@code snapshotS}: the time for all members to take a Raft snapshot while 1,000 sessions
+ *       per second arrive.
+ *   <li>{@code longestSilenceMs}: the longest pause in replication during the snapshot, as seen by
+ *       {@code ssyncdctl watch}.
+ *   <li>{@code restartS}: the catch-up time of a restarted follower that kept its data.
+ *   <li>{@code freshMemberS}: the catch-up time of a follower whose data was deleted.
+ *   <li>{@code promotionS}: the time from killing the leader until a new leader replicates
+ *       sessions.
+ *   <li>{@code leaderLiveMb}, {@code followerLiveMb}: the heap after a full garbage collection.
+ * </ul>
  */
 final class SessionScalingBenchmark {
   /**
@@ -169,9 +187,9 @@ final class SessionScalingBenchmark {
   }
 
   /**
-   * Returns whether at least one follower's Pound holds all replicated sessions. The benchmark
-   * cannot require this of both followers, because it killed one follower's daemon earlier. That
-   * follower's Pound may have stopped sending session events since then.
+   * Returns whether at least one follower's Pound holds all replicated sessions. The other follower
+   * may never get there: the benchmark killed its daemon earlier, and Pound can stop sending
+   * session events after an abrupt disconnect.
    */
   private static boolean isAnyStandbyInSync(DaemonCluster cluster) {
     return cluster.followers().stream()

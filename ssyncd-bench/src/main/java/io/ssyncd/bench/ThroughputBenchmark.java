@@ -13,6 +13,24 @@ import java.util.stream.Stream;
  * Measures how many new sessions per second three members replicate, and compares the rate with
  * HAProxy peers and etcd. The products run one after another on the same machine, with the same
  * keys. Each product is restarted and warmed up in every round.
+ *
+ * <p>The JSON results include:
+ *
+ * <ul>
+ *   <li>{@code sessionsPerSecond}: ssyncd's rate when followers only store the sessions.
+ *   <li>{@code withStandbysPoundsPerSecond}: ssyncd's rate when followers also write the sessions
+ *       to their own Pound.
+ *   <li>{@code leaderBytesASession}, {@code followerBytesASession}: the heap per session, from the
+ *       growth of the live heap between 0 and 600,000 sessions.
+ *   <li>{@code haproxyPerSecond}, {@code haproxyOneARequestPerSecond}: HAProxy's rate when each
+ *       HTTP request creates three stick-table entries, or only one.
+ *   <li>{@code etcd64PerSecond}, {@code etcd1024PerSecond}: etcd's rate for 60,000 keys, with 64 or
+ *       1,024 concurrent requests.
+ *   <li>{@code fdatasyncMs}, {@code loopbackRoundTripMs}: this machine's time to sync 128 bytes to
+ *       disk, and its loopback TCP round-trip time.
+ *   <li>{@code ...GeneratorCores}: the number of CPU cores that the load generator used.
+ *   <li>{@code ratios}: ssyncd's rate divided by the rate of each other product.
+ * </ul>
  */
 final class ThroughputBenchmark {
   private static final int SESSIONS = 300_000;

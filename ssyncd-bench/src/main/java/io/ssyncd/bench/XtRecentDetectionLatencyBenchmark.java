@@ -64,9 +64,9 @@ final class XtRecentDetectionLatencyBenchmark {
           TimeUnit.MILLISECONDS.sleep(random.nextInt(200, 1200));
           long wall = System.currentTimeMillis();
           nanos[i] = measureNanosUntilNewClientIsDetected(network, intake, i + 1);
-          // Compute the packet's transit time, from sending until the kernel recorded the packet in
-          // xt_recent. The transit time is subtracted from the result, because ssyncd cannot
-          // influence it. The kernel's timestamp is accurate to one jiffy.
+          // Compute how long the client's packet took to reach the xt_recent table, accurate to one
+          // kernel tick. ssyncd cannot influence this time, so the result "sinceRow" excludes it.
+          // The result "sincePacket" includes it.
           long transitMs = kernelLastSeenMs(intake, i + 1) - wall;
           after[i] = Math.max(0, nanos[i] - TimeUnit.MILLISECONDS.toNanos(Math.max(0, transitMs)));
         }

@@ -20,6 +20,9 @@ import java.util.regex.Pattern;
  * with a daemon without tables, and includes the kernel's time for formatting the tables. The first
  * minute is reported separately because of JIT compilation. The actual poll rate is also reported,
  * because expensive tables are polled less often than configured.
+ *
+ * <p>The main result, {@code percentOfACoreForPolling}, is the difference between the two daemons'
+ * CPU use over 30 s.
  */
 final class XtRecentPollingCpuBenchmark {
   private static final int TABLES = 100;

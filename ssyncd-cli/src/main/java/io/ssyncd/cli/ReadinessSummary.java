@@ -82,15 +82,13 @@ public final class ReadinessSummary {
   }
 
   /**
-   * Returns one sentence for each failover problem that does not count as a fault, such as "A
-   * failover to lb2 would be delayed ...". A problem does not count as a fault in two cases:
+   * Returns informational sentences such as "A failover to lb2 would be delayed ...". They cover
+   * the failover problems for which {@code ssyncdctl status} shows no warning:
    *
    * <ul>
-   *   <li>The operator's configuration deliberately causes it.
-   *   <li>The member runs an ssyncd release that is too old to report its own readiness.
+   *   <li>problems that result from a setting that the operator chose deliberately;
+   *   <li>problems of a member whose ssyncd release is too old to report its own readiness.
    * </ul>
-   *
-   * <p>The status shows all other failover problems as warnings.
    */
   public static List<String> expectedFailoverImpacts(ClusterView status) {
     List<String> lines = new ArrayList<>();

@@ -144,9 +144,9 @@ public final class StatusSummary {
   }
 
   /**
-   * Counts the reachable members that are in maintenance mode. The status contains one warning for
-   * each member in that mode. ssyncd 1.0.0 does not name the member in this warning, so its
-   * warnings are always counted.
+   * Counts the reachable members that are in maintenance mode, using the warning that the status
+   * contains for each of them. A warning from ssyncd 1.0.0 lacks the member's name, so that member
+   * is assumed to be reachable.
    */
   private static long countMembersInMaintenance(ClusterView status) {
     return warningsOfType(status, WarningCatalogue.OUT_OF_SERVICE)

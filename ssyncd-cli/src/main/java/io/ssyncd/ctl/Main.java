@@ -156,8 +156,8 @@ public final class Main implements Runnable, CliContext.Provider {
     line.setColorScheme(TerminalColours.helpColourScheme());
     line.setParameterExceptionHandler(new UsageErrorHandler());
     if (commandClasses.size() > 1) {
-      // List the subcommands under group headings in the help output. To start faster, ssyncdctl
-      // often loads only the requested subcommand, and then there is nothing to group.
+      // Group the subcommands under headings in the help output. This is unnecessary if ssyncdctl
+      // has loaded only the invoked subcommand, as it usually does to start faster.
       GroupedCommandListRenderer.replaceDefaultCommandList(line);
     }
     configureExitCodes(line);

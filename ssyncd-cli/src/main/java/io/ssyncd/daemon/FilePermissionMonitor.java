@@ -107,8 +107,9 @@ final class FilePermissionMonitor implements StatusPart {
    * Returns one warning for each file or directory that an untrusted user can modify. Root and the
    * daemon's user are trusted.
    *
-   * @param pathsOwnedByDaemonUser paths whose owners are taken to be the daemon's user; needed when
-   *     this process runs as another user, as {@code ssyncd --check} may
+   * @param pathsOwnedByDaemonUser paths whose owners are also trusted. {@code ssyncd --check} may
+   *     run as a different user than the daemon, so it passes the data directory to identify the
+   *     daemon's user.
    */
   private List<Warning> findFilesWritableByOthers(Path... pathsOwnedByDaemonUser) {
     Map<String, List<String>> settingsByProblem = new TreeMap<>();

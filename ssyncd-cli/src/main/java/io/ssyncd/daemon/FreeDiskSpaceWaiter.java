@@ -49,9 +49,9 @@ final class FreeDiskSpaceWaiter {
    * Returns whether the free disk space is below the restart threshold, which is 25% above the
    * configured minimum.
    *
-   * <p>The daemon also uses this method to decide whether a full disk caused the member to stop
-   * with an error. It compares with the threshold instead of the minimum, because a little space
-   * may have been freed since the member stopped.
+   * <p>After the member has stopped with an error, the daemon takes a true result to mean that a
+   * full disk was the cause. The 25% margin keeps this diagnosis correct even if a little space has
+   * been freed since the error.
    */
   boolean isFreeSpaceTooLowToRestart() {
     return freeBytes() < restartThresholdBytes;

@@ -268,8 +268,9 @@ public final class Main implements Callable<Integer> {
   private static int runDaemon(Settings settings, @Nullable Path configFile)
       throws InterruptedException {
     FilePermissionMonitor files = FilePermissionMonitor.forDaemon(settings, configFile);
-    // A daemon without a configuration file runs in pair mode. Skip the host checks in that mode,
-    // because the addresses come from the host's own interfaces.
+    // Check that the configuration file's settings, such as member addresses, work on this host. A
+    // daemon started without a file needs no check, because it takes its address from the host's
+    // own interfaces.
     List<Warning> setup =
         configFile == null ? List.of() : new HostRequirementsCheck(settings).warnings();
     for (Warning warning : collectStartupWarnings(settings, files, setup)) {

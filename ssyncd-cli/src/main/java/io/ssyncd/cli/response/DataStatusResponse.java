@@ -62,7 +62,7 @@ public final class DataStatusResponse extends JsonView {
     }
   }
 
-  /** A generation, which is ssyncd's term for one ZFS or btrfs snapshot of a replicated dataset. */
+  /** One ZFS or btrfs snapshot of a replicated dataset. */
   public static final class DatasetSnapshotView extends JsonView {
 
     DatasetSnapshotView(JsonNode json) {

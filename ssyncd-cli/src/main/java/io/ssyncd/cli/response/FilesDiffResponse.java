@@ -69,8 +69,8 @@ public final class FilesDiffResponse extends JsonView {
     }
 
     /**
-     * Returns a file attribute's value in the published version, or on the other member, with which
-     * the local files were compared. Returns a dash if there is no value.
+     * Returns a file attribute's value on the old side of the diff, or a dash if there is none. The
+     * old side is either a published version of the file set or another member's copy.
      */
     public String oldValue(String attribute) {
       return field("before").path(attribute).asText("-");

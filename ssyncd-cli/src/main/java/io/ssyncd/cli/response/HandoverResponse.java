@@ -26,9 +26,7 @@ public final class HandoverResponse extends JsonView {
     return json().hasNonNull(FORCED);
   }
 
-  /**
-   * Returns the reason for refusing the command that the operator overrode with {@code --force}.
-   */
+  /** Returns why the daemon would have refused the command without {@code --force}. */
   public String refusalReasonWithoutForce() {
     return stringField(FORCED);
   }

@@ -10,8 +10,9 @@ public final class StartStopResponse extends JsonView {
   }
 
   /**
-   * Returns true if nothing of the requested record kind was being replicated when the request
-   * arrived. For the kind http, this means that no Pound farm was being replicated.
+   * Returns whether replication was completely off for the requested record kind before this
+   * request. For example, after {@code start http shop}, true means that no Pound farm at all was
+   * being replicated before.
    */
   public boolean wasReplicationOffBeforeRequest() {
     return field("first").asBoolean();

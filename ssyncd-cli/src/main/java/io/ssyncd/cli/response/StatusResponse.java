@@ -62,11 +62,12 @@ public final class StatusResponse extends ClusterView {
   }
 
   /**
-   * Returns the status of writing records to the local Pound or kernel, for the same farm, tables
-   * or maps as the given ingest status. If the response has no such write status, all fields of the
-   * result are missing.
+   * Returns one status of writing replicated records to the local Pound or kernel. If the index is
+   * out of range, returns a placeholder whose fields are all missing.
    *
-   * @param ingestStatusIndex the position of the ingest status in {@link #ingestStatuses}
+   * @param ingestStatusIndex an index into {@link #ingestStatuses}, the statuses of reading from
+   *     Pound or the kernel. The read and write statuses list the farms, tables and maps in the
+   *     same order.
    */
   public PoundOrKernelWriteStatus poundOrKernelWriteStatusAt(int ingestStatusIndex) {
     return new PoundOrKernelWriteStatus(field(SINKS).path(ingestStatusIndex));

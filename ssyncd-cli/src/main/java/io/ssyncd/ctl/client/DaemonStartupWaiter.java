@@ -11,9 +11,8 @@ import java.time.Duration;
  * Waits for a newly started daemon to open its control socket, because scripts often query the
  * daemon immediately after starting it.
  *
- * <p>This class waits only while a daemon process exists that is younger than the maximum startup
- * time. An older daemon has presumably finished starting. If the caller cannot reach it, it
- * probably listens on a different socket, so waiting would not help.
+ * <p>Only a daemon process younger than the maximum startup time is waited for. An older daemon
+ * that is unreachable probably listens on a different socket, so waiting would not help.
  */
 public final class DaemonStartupWaiter {
   /** The longest time that a new daemon may need to open its control socket. */

@@ -7,13 +7,12 @@ import io.ssyncd.ctl.client.CliContext;
 import java.util.Optional;
 
 /**
- * Wraps a printer, and prints a notice on standard error when a listing is empty.
+ * Wraps a printer, and prints a message such as "no HTTP sessions" on standard error when a listing
+ * is empty.
  *
- * <p>On a terminal, every empty listing gets the notice.
- *
- * <p>In a script, only the listing of a named nftables map gets the notice, because the map's name
- * may be wrong. Pound farms and xt_recent tables get none, because scripts written for the legacy
- * tool also parse standard error.
+ * <p>If a script reads the output, the message is normally omitted, because scripts written for the
+ * legacy C++ ssyncdctl also parse standard error. The exception is a command that names an nftables
+ * map, where the message may reveal a mistyped name.
  */
 final class EmptyResultNotice implements ItemPrinter {
   private final CliContext context;
@@ -28,9 +27,9 @@ final class EmptyResultNotice implements ItemPrinter {
   }
 
   /**
-   * Returns a printer that forwards to {@code out} and prints a notice on standard error if the
-   * listing is empty. If the output is not interactive, only the listing of a named nftables map
-   * gets this notice. For other listings, {@code out} itself is then returned.
+   * Wraps {@code out} so that an empty listing prints a message on standard error. This applies to
+   * interactive output and to commands that name an nftables map. In all other cases, returns
+   * {@code out} unchanged.
    *
    * @param scope the farm, table or map that the command names, if any
    */

@@ -25,8 +25,8 @@ import java.util.Set;
  */
 final class WriteReportPrinter {
   /**
-   * If the local replica's age exceeds this threshold, the report gives the age as unknown. Such a
-   * large age means that the time of the last update was never recorded.
+   * If the local replica appears to have been updated longer ago than this, the update time was
+   * never recorded. The report prints "at an unknown time" instead.
    */
   private static final Duration UNKNOWN_AGE_THRESHOLD = Duration.ofDays(3650);
 

@@ -135,9 +135,9 @@ final class HostDiagnostics {
   }
 
   /**
-   * Decodes the end of a log as UTF-8. If {@code tail} has reached the size limit, its first line
-   * may be incomplete and is dropped. Redaction recognises confidential text by what precedes it,
-   * so an incomplete line could leak such text.
+   * Decodes the end of a log as UTF-8. If the log was cut at the size limit, drops the first line,
+   * which may be incomplete. The cut may have removed the prefix that marks text in that line as
+   * confidential, so the text would reach the support archive unredacted.
    */
   private static String decodeCompleteLines(byte[] tail) {
     String text = new String(tail, StandardCharsets.UTF_8);

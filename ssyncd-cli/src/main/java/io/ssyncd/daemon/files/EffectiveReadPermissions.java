@@ -21,10 +21,9 @@ final class EffectiveReadPermissions {
   static final int OTHERS = 04;
 
   /**
-   * For each directory, whether the group and other users can enter the directory and all its
-   * ancestors. The value holds the read bits {@link #GROUP} and {@link #OTHERS} rather than execute
-   * bits. ANDing the value with the mode of a file in the directory therefore shows who can read
-   * the file.
+   * Maps each directory to a mask that is ANDed with a file's mode to find who can really read the
+   * file. The mask contains the read bit {@link #GROUP} if the group can enter the directory and
+   * all its ancestors. The same applies to {@link #OTHERS}.
    */
   private final Map<String, Integer> readBitsByDirectory = new HashMap<>();
 

@@ -73,9 +73,9 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
     FileContentDiff lines =
         new FileContentDiff(sets, set.set(), before, live, reveal ? 0 : readers);
     List<TreeDiff.Change> changes = TreeDiff.findChanges(before, live);
-    // List the local files that cannot be published at present, such as files that are still being
-    // written. TreeDiff.findChanges misses edits to these files, because "live" holds their last
-    // replicated state instead of their state on disk.
+    // Separately list the local files that cannot be replicated now, such as files that are still
+    // being written. The comparison above misses edits to these files, because the local file list
+    // ("live") still describes them as they were last replicated.
     List<UnpublishablePath> withheld = sets.withheldPaths().getOrDefault(name, List.of());
     boolean equal = changes.isEmpty() && withheld.isEmpty();
     ObjectNode result =

@@ -149,8 +149,8 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
   }
 
   /**
-   * Returns whether this member is not the leader, according to the last state change, and no hook
-   * is queued or running.
+   * Returns true if all hooks have finished and this member is not the leader. The member's role is
+   * taken from the last state change reported to this runner.
    */
   public boolean isIdleAndNotLeader() {
     lock.lock();

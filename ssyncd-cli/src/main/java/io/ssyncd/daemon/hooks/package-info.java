@@ -1,19 +1,17 @@
 /**
  * Runs the operator's hook programs when the node's state changes. Start with {@link HookRunner}.
  *
- * <p>The launcher script chooses how the JVM starts hooks and other programs:
+ * <p>The script {@code bin/ssyncd} chooses whether the JVM starts child processes, including hooks,
+ * with vfork(2) or fork(2). vfork takes 0.3 ms at any heap size. fork stalls the daemon's other
+ * threads for 5 ms with a 100 MB heap, 15 ms with 900 MB and 44 ms with 3,000 MB (Java 17, two
+ * cores).
  *
  * <ul>
- *   <li>Java 17 to 24 uses {@code VFORK}, with which starting a program costs 0.3 ms regardless of
- *       the heap size.
- *   <li>Java 25 or later, or an unknown version, uses {@code FORK}, because Java 25 deprecates
- *       {@code VFORK}.
- *   <li>Java 25 with {@code vm.overcommit_memory = 2} uses {@code VFORK}. {@code FORK} could fail
- *       with that setting, because the kernel may refuse to reserve memory for a copy of the JVM.
+ *   <li>On Java 17 to 24, the script chooses vfork.
+ *   <li>On newer or unknown versions, it chooses fork, because Java 25 deprecates vfork.
+ *   <li>As an exception, it keeps vfork on Java 25 if {@code vm.overcommit_memory = 2}. With that
+ *       setting, the kernel may refuse to reserve memory for a forked copy of the JVM.
  * </ul>
- *
- * <p>{@code FORK} stalls other threads for 5 ms with a 100 MB heap, 15 ms with 900 MB and 44 ms
- * with 3,000 MB (Java 17, two cores).
  */
 @NullMarked
 package io.ssyncd.daemon.hooks;

@@ -23,8 +23,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class LegacyCommandTranslator {
   /**
-   * The maximum total size of all responses that are buffered for the legacy tool. A response that
-   * would exceed this limit is truncated. The legacy tool can read a single response of this size.
+   * The memory limit shared by all pending responses to the legacy C++ ssyncdctl. A response that
+   * does not fit is truncated. Even a response that uses the whole limit is small enough for that
+   * tool to read.
    */
   static final int MAX_BYTES = 64 * 1024 * 1024;
 
@@ -215,8 +216,8 @@ public final class LegacyCommandTranslator {
     }
 
     /**
-     * Returns whether nothing of the command's record kind was being replicated before the command
-     * ran. The record kind is either Pound sessions or xt_recent entries.
+     * Returns whether replication was completely off before the command ran: for all Pound farms if
+     * the command concerns sessions, or for all tables if it concerns xt_recent.
      */
     boolean wasReplicationOffBeforeCommand() {
       return result.path("first").asBoolean();

@@ -160,9 +160,9 @@ public final class SecretRedactor {
    * @param searchTextEqualsKey whether the search text equals the session key
    */
   public boolean isMatchVisibleToClient(SessionKey key, boolean searchTextEqualsKey) {
-    // Set "skipped" for any key that the client may not see, whether or not the key matches. The
-    // response tells the client whether "skipped" is set. If only a matching key set it, a client
-    // could confirm a guessed key.
+    // Set "skipped" for every key that the client may not see, even if the key does not match the
+    // search. The client sees this flag in the response, so setting it only on a match would
+    // confirm that the client had guessed a secret key.
     if ((searchTextEqualsKey || !skipped) && isKeyForbiddenToClient(key)) {
       skipped = true;
       return false;

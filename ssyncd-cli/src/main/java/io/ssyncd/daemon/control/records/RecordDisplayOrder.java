@@ -88,10 +88,9 @@ final class RecordDisplayOrder {
   /** Groups records by Pound service or by table, in display order. No group is empty. */
   static Collection<List<SessionRecord>> groupByService(
       Collection<SessionRecord> records, RecordJsonConverter converter) {
-    // Group the records in two passes, so that the local proxy configuration is searched once per
-    // group instead of once per session. The first pass groups by the service identifier in each
-    // record. The second pass looks up each identifier, and merges the groups that belong to the
-    // same service.
+    // A record can refer to its Pound service by name or by position in pound.cfg. First group the
+    // records by that reference. Then resolve each reference in the local pound.cfg, and merge the
+    // groups of the same service. This needs one lookup per group instead of one per record.
     Map<RecordGroupKey, List<SessionRecord>> byStoredService = new HashMap<>();
     for (SessionRecord record : records) {
       SessionKey key = record.key();

@@ -82,9 +82,8 @@ public final class RecordQueryHandlers {
   /**
    * Returns the session count of each Pound service, in the order of {@code ssyncdctl show}.
    *
-   * @param sessionCountsBySampleSession the subtotals to add up. Each subtotal counts sessions of
-   *     one service. Its map key is one of the counted sessions, and serves to identify the
-   *     service.
+   * @param sessionCountsBySampleSession session counts, each keyed by a sample session that
+   *     identifies the service. Counts for the same service are added together.
    */
   static List<ObjectNode> sessionCountsPerServiceToJson(
       Map<SessionRecord, Integer> sessionCountsBySampleSession, RecordJsonConverter converter) {
