@@ -14,7 +14,10 @@ import java.util.List;
  * kernel.
  */
 public interface SessionSource {
-  /** Returns the farm, or group of tables or maps, that this source reads. */
+  /**
+   * Returns this source's feed, meaning the farm, or the group of kernel tables or maps, that it
+   * reads.
+   */
   Feed feed();
 
   /**
@@ -79,19 +82,19 @@ public interface SessionSource {
   void resync();
 
   /**
-   * Returns whether the local Pound proxy accepts sessions from ssyncd, but persistently fails to
-   * report its own session changes. Those changes cannot be replicated, so the leader transfers
-   * leadership to a member with a working proxy. Never blocks.
+   * Returns whether this source is "deaf" to its Pound proxy: the proxy accepts sessions from
+   * ssyncd, but persistently fails to report its own session changes. Those changes cannot be
+   * replicated, so the leader transfers leadership to a member with a working proxy. Never blocks.
    */
   default boolean isDeaf() {
     return false;
   }
 
   /**
-   * Returns the number of local records that are not replicated because they already existed when
-   * this member became leader. With a setting such as {@code http.adopt = never}, a new leader
-   * replicates an existing record only when its client sends another request. Returns 0 while the
-   * source is stopped. Never blocks.
+   * Returns the number of local records that were not adopted: they already existed when this
+   * member became leader, and were left out of the replicated state. With a setting such as {@code
+   * http.adopt = never}, a new leader replicates an existing record only when its client sends
+   * another request. Returns 0 while the source is stopped. Never blocks.
    */
   default long notAdopted() {
     return 0;

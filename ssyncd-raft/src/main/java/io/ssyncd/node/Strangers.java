@@ -14,8 +14,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * A file permission check that detects whether untrusted local users can modify a file. Only root
- * and the daemon's user are trusted by default.
+ * Checks whether "strangers", meaning untrusted local users, can modify a file. Only root and the
+ * daemon's user are trusted by default.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
@@ -43,7 +43,8 @@ public final class Strangers {
   }
 
   /**
-   * A permission problem that lets untrusted users modify or replace a file.
+   * One way in which untrusted local users could modify or replace a file, such as through a
+   * world-writable parent directory.
    *
    * @param at the modifiable path: the file itself or a parent directory
    * @param everybody whether every user can modify the path
@@ -52,10 +53,10 @@ public final class Strangers {
   public record Way(Path at, boolean everybody, String text) {}
 
   /**
-   * Returns the permission problems that let untrusted users modify or replace a file. Also checks
-   * the parent directories and their symlink targets. A world-writable directory with the sticky
-   * bit, such as /tmp, is a problem only if the file does not exist yet, because any user could
-   * then create the file.
+   * Returns the ways in which untrusted local users could modify or replace a file. Also checks the
+   * parent directories and their symlink targets. A world-writable directory with the sticky bit,
+   * such as /tmp, is a problem only if the file does not exist yet, because any user could then
+   * create the file.
    */
   public List<Way> ways(Path path) throws IOException {
     Path existingPath = path.toAbsolutePath();

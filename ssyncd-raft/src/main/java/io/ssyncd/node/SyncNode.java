@@ -153,8 +153,9 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns the status of standby sync, by which this member writes replicated records to its own
-   * proxy and kernel while it is a follower. Never blocks.
+   * Returns how closely this host's Pound and kernel have followed the replicated state. While this
+   * member is a follower, it periodically writes the replicated records to both (standby sync).
+   * Never blocks.
    */
   public FollowedSinks followed() {
     return requireStartedComponents().standbySync.standbySyncStatus();
@@ -179,8 +180,9 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns the farms and record kinds that should be replicated: those configured or started by an
-   * operator, minus those stopped by an operator. Uses the local replica and never blocks.
+   * Returns the feeds (farms, and groups of kernel tables or maps) that should be replicated. A
+   * feed is included if it is configured or an operator has started it, unless an operator has
+   * stopped it. Uses the local replica and never blocks.
    */
   public SortedSet<Feed> wantedFeeds() {
     SortedSet<Feed> wanted = new TreeSet<>(configured);
@@ -190,9 +192,10 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Applies a reloaded configuration: the replicated farms and their endpoint factories, the record
-   * limits, the standby sync settings, and the expected member list. If a farm is reopened, all its
-   * sessions are written to its proxy and read from the proxy again.
+   * Exchanges the running configuration for a reloaded one. This updates the replicated farms, the
+   * factories that open access to Pound and the kernel, the record limits, the standby sync
+   * settings, and the expected member list. If a farm is reopened, all its sessions are written to
+   * its proxy and read from the proxy again.
    *
    * @param next the new configuration; settings that are not listed here keep their startup values
    * @param kinds the factories for local sources and sinks from now on
@@ -211,8 +214,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Unregisters a listener that was registered with {@link #onApplied}. A callback that is already
-   * running still completes.
+   * Unregisters a listener that was passed to {@link #onApplied}, so that it receives no more log
+   * entries. A callback that is already running still completes.
    */
   public void noMore(TableListener listener) {
     table.noMore(listener);
@@ -406,15 +409,18 @@ public final class SyncNode implements AutoCloseable {
     return requireStartedComponents().feeds.mayContainSecret(key);
   }
 
-  /** Returns the endpoint factories, one for each enabled record kind. */
+  /**
+   * Returns one factory for each enabled kind of record, such as Pound sessions or xt_recent
+   * entries. The factory opens access to those records on this host.
+   */
   public List<EndpointFactory> kinds() {
     return endpoints;
   }
 
   /**
-   * Returns the translator between replicated records and their form in this host's proxy. For
-   * example, Pound identifies a service by its position in pound.cfg, whereas the cluster uses a
-   * stable ID.
+   * Returns a translator between replicated records and the form in which they are known to this
+   * host's proxy. For example, Pound identifies a service by its position in pound.cfg, whereas the
+   * cluster uses a stable ID.
    */
   public HostRecords known() {
     return requireStartedComponents().feeds;
@@ -505,9 +511,11 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns whether a read barrier has succeeded since startup. Until then, an operator's {@code
-   * clear} command does not empty this host's kernel tables, because the member cannot tell new
-   * commands from those replayed from the Raft log. For tests.
+   * Returns whether a Raft read barrier has succeeded since startup. For tests.
+   *
+   * <p>The barrier separates old log entries, which are only being replayed, from new ones. Until
+   * it succeeds, no {@code clear} command empties this host's kernel tables, because the command
+   * could be an old one.
    */
   boolean hasCaughtUpWithLogSinceStartup() {
     return requireStartedComponents().clears.canDetectReplayedClearCommands();

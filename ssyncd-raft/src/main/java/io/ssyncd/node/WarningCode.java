@@ -74,7 +74,10 @@ public enum WarningCode {
   NOT_KEPT_CURRENT,
   /** A witness is the leader, and no balancer is reachable to take over. */
   WITNESS_LEADS,
-  /** One of the leader's Pound proxies sends no session events. */
+  /**
+   * The leader is "deaf" to one of its Pound proxies: that proxy does not report its session
+   * changes, so they cannot be replicated.
+   */
   DEAF_LEADS,
   /** keepalived's track file cannot be written. */
   TRACK_FILE,

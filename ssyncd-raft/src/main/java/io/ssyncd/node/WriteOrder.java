@@ -5,7 +5,8 @@ import io.ssyncd.table.TableView;
 import java.util.Set;
 
 /**
- * The parameters of one write of replicated records to Pound or the kernel.
+ * An order (instruction) to write replicated records to Pound or the kernel, with the parameters of
+ * that write.
  *
  * @param table the replicated state to write
  * @param scopes the farms, tables or maps to write; empty for all that the destination handles
@@ -115,7 +116,10 @@ public record WriteOrder(
     return scopes.isEmpty() || scopes.contains(scope);
   }
 
-  /** A condition that aborts a running write, for example when leadership is lost. */
+  /**
+   * A condition that must stay true for a write to continue, such as "this member is still the
+   * leader". It fences off a writer that has lost the right to write.
+   */
   @FunctionalInterface
   public interface Fence {
     /**

@@ -101,9 +101,10 @@ public final class PurgeCoordinator {
       if (dryRun) {
         return new PurgeReport(counts, 0, List.of(), List.of(), List.of());
       }
-      // Commit the time of the purge first. That time stops leftover local copies of the records
-      // from being replicated again. If the deletions came first and the purge then failed, a retry
-      // would find no matching records and would never store the time.
+      // Commit the purge's timestamp before the deletions. Pound or the kernel may keep copies of
+      // the purged records, and only records used after this timestamp are replicated again. In the
+      // reverse order, a failure between the two steps would lose the timestamp for good, because a
+      // repeated purge would find no matching records.
       commitPurgeTimestamps(found);
       long end = commitDeletionsAndForceNewLogSegment(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);

@@ -142,8 +142,9 @@ public final class WriteCommandExecutor {
   }
 
   /**
-   * Returns whether the replicated state has records for the given farm, table or map. Also returns
-   * true if it has records of another kind that one of the destinations converts and restores.
+   * Returns whether the replicated state has records for the given farm, table or map. Records of a
+   * different kind count too if one of the {@code targets} can convert and write them, such as
+   * xt_recent entries that are written to an nftables map.
    *
    * @param targets the destinations that the operator's request writes to
    */

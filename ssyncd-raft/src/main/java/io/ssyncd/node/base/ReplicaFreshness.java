@@ -19,8 +19,7 @@ public final class ReplicaFreshness {
     this.directory = directory;
     this.upToDateAtMs = directory.readLastUpToDateTimeMs().orElse(0);
     this.index = directory.readLastUpToDateLogIndex();
-    // The time that was just read from disk needs no saving. The file is rewritten only after that
-    // time advances, which happens once this member has caught up with the Raft log.
+    // The timestamp was just read from disk, so mark it as already saved.
     this.savedAtMs = upToDateAtMs;
   }
 

@@ -67,8 +67,9 @@ public final class ClockAdjustedTableView implements TableView {
         clock.aheadOfClusterTimeMillis()
             + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
     long aheadOfLeaderMs = -aheadMs.getAsLong();
-    // A small offset from cluster time (the median) is reported as zero. In that case, use the
-    // offset from the leader's clock, which is more precise, provided that it is small too.
+    // HostClock rounds a small offset from the members' median clock to zero. The offset from the
+    // leader's clock is more precise, so use it in place of that zero, unless it is as large as a
+    // clock jump (LEAST_JUMP).
     return aheadOfMedianMs == 0 && Math.abs(aheadOfLeaderMs) < HostClock.LEAST_JUMP.toMillis()
         ? aheadOfLeaderMs
         : aheadOfMedianMs;

@@ -40,9 +40,9 @@ final class PeerClocks {
    * Updates the cluster time, which is the median of all members' clocks. Call several times a
    * second.
    *
-   * @param members the members with their clock offsets. Obtain this list after the previous call.
-   *     A call detects only those steps of this host's clock that occurred since the previous call,
-   *     so an older list could hold offsets from before an earlier step.
+   * @param members the members with their clock offsets. Fetch a new list for every call, because a
+   *     jump of this host's clock invalidates the offsets, and only the first call after a jump
+   *     detects it.
    */
   void updateClusterTime(List<LogMember> members, String self) {
     OptionalLong own = clock.aheadOfSteadyMillis();

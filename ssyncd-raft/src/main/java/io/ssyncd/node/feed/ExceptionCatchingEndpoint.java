@@ -35,7 +35,8 @@ final class ExceptionCatchingEndpoint {
   private final RepeatedFailure internalErrors = new RepeatedFailure();
 
   /**
-   * @param endpoint the plug-in's endpoint, or null if it could not be opened
+   * @param endpoint the plug-in object that accesses the proxy or kernel tables, or null if it
+   *     could not be opened
    */
   ExceptionCatchingEndpoint(Feed feed, @Nullable Endpoint endpoint) {
     this.feed = feed;
@@ -80,7 +81,10 @@ final class ExceptionCatchingEndpoint {
     return queryOrFallback(condition::test, /* fallback= */ false);
   }
 
-  /** Runs the action unless the endpoint is missing. */
+  /**
+   * Runs the action on the wrapped {@link Endpoint}, which accesses the proxy or kernel tables.
+   * Does nothing if that access could not be opened.
+   */
   void runIfOpen(Consumer<Endpoint> action) {
     boolean unused =
         isOpenAndMatches(

@@ -35,23 +35,22 @@ public final class FeedReadiness {
   private boolean everConnected;
 
   /**
-   * Whether the proxy has run on this standby for {@link #MIN_STANDBY_UPTIME} since its replication
-   * started. If so, a proxy that is not running is no longer assumed to have been stopped on
-   * purpose.
+   * Whether the proxy has been seen running for {@link #MIN_STANDBY_UPTIME} while this host was a
+   * standby. Such a proxy is meant to run permanently, so it counts as a fault if it later stops.
    */
   private boolean ranOnStandby;
 
   /**
-   * Whether the proxy disconnected unexpectedly and has not reconnected. A disconnect is expected
-   * if this member was the leader during the connection and has since stepped down. The proxy is
-   * then assumed to have been stopped on purpose.
+   * Whether the connection to the proxy was lost unexpectedly and is still down. Not set if a proxy
+   * that ran while this member was the leader stops after the member steps down, because some
+   * setups run the proxy only on the leader.
    */
   private boolean failed;
 
   /**
-   * The number of failed writes that are attributed to a known host problem, such as a missing
-   * nftables map. It is set to the total number of failed writes whenever such a problem is
-   * reported. Any later failure has an unknown cause.
+   * The total number of failed writes at the last time that the readiness check found a host
+   * problem, such as a missing nftables map. That problem is assumed to explain these failures. Any
+   * later failure has an unknown cause.
    */
   private long explainedFailures;
 

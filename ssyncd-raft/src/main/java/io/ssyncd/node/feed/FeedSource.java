@@ -66,7 +66,10 @@ public final class FeedSource {
     return ingesting;
   }
 
-  /** Stops ingesting. Changes that the source has already reported are still proposed. */
+  /**
+   * Stops replicating new local changes. Changes that are already queued are still proposed to the
+   * Raft log.
+   */
   void stop() {
     ingesting = false;
     standby.onIngestStopped();

@@ -85,9 +85,10 @@ public final class FollowerTrafficDetector {
   }
 
   private TrafficSample takeSample(LocalFeed localFeed) {
-    // A follower that can forward sessions to the leader keeps writing to Pound while clients use
-    // it. Pound sends session events because of those writes too, and they would look like client
-    // traffic. On such a follower, count only the session events that clients cause.
+    // Pound also sends session events when ssyncd writes to it, so periods with a write are
+    // normally ignored. That does not work on a follower that forwards sessions to the leader,
+    // because it keeps writing while clients use Pound. On such a follower, use the counter that
+    // includes only the changes made by clients.
     boolean standby = localFeed.standbyForwardingSwitch().canForwardToLeader();
     long events =
         standby

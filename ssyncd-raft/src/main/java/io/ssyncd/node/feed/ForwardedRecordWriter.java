@@ -80,9 +80,9 @@ final class ForwardedRecordWriter {
    * Returns the number of forwarded records that are not yet written to Pound or the kernel. If
    * this number stays above 0, the leader reports that it is catching up.
    *
-   * <p>Returns 0 while writes are throttled. Standbys then keep forwarding the sessions that health
-   * checks create, so the queue would rarely be empty. A healthy leader would appear to be catching
-   * up forever.
+   * <p>Returns 0 while writes are postponed to protect a busy Pound; see {@link
+   * ForwardedSessionWriteThrottle}. Otherwise a healthy leader would appear to be catching up
+   * forever, because the sessions of health checks on the standbys keep refilling the queue.
    */
   private long countUnwrittenRecords() {
     return leaderTerm.hasEnded() || pollScheduled ? 0 : pending.size() + recordsInFlight;

@@ -7,16 +7,17 @@ import java.time.Duration;
  * busy. Each write makes Pound send its whole session table, and doing that repeatedly under load
  * has crashed Pound.
  *
- * <p>The limit applies only while the VIP's location is unknown. Standbys then cannot tell health
- * checks from clients, so they forward sessions continuously.
+ * <p>The limit applies only while the VIP's location is unknown. A standby normally forwards
+ * sessions only while it holds the VIP. Without that information, it also forwards the steady
+ * stream of sessions that health checks create.
  *
  * <p>Not thread-safe.
  */
 final class ForwardedSessionWriteThrottle {
   /**
-   * How long the leader may write sessions received from standbys to its Pound while that Pound is
-   * under load. Further writes wait until {@link #PERIOD} has passed since this window began. One
-   * window is enough for all sessions that standbys create during a handover.
+   * The length of the time window in which the leader may write sessions from standbys to its busy
+   * Pound. At most one window opens per {@link #PERIOD}. One window is enough for all sessions that
+   * standbys create during a handover.
    */
   static final Duration WINDOW = Duration.ofSeconds(10);
 

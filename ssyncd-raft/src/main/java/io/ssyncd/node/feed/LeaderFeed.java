@@ -264,7 +264,10 @@ public final class LeaderFeed {
     return false;
   }
 
-  /** Pauses ingest. Changes that are already queued are still proposed. */
+  /**
+   * Pauses the replication of local changes. Changes that are already queued are still proposed to
+   * the Raft log.
+   */
   void pauseIngest() {
     if (phase == PromotionPhase.INGESTING) {
       local.source().stop();
@@ -287,9 +290,8 @@ public final class LeaderFeed {
    * restarted proxy has no sessions.
    */
   private void onProxyRestarted() {
-    // Restore the sessions both while local changes are replicated (INGESTING) and while that
-    // replication is paused (WRITTEN). A paused replication would otherwise resume from an empty
-    // proxy.
+    // A restarted proxy has lost its sessions, so they must be written again. Do so even while
+    // replication is paused (WRITTEN), or it would later resume with an empty proxy.
     if (phase != PromotionPhase.INGESTING && phase != PromotionPhase.WRITTEN) {
       return;
     }

@@ -60,8 +60,8 @@ public final class LeaderFeeds {
   }
 
   /**
-   * Adds a farm or record kind whose replication has started. Does nothing if its local endpoint
-   * could not be opened.
+   * Adds a farm or record kind whose replication has started. Does nothing if its access to Pound
+   * or the kernel could not be opened.
    */
   public void add(LocalFeed localFeed) {
     if (localFeed.isOpen()) {

@@ -73,9 +73,9 @@ public final class LocalChangeForwardingSwitch {
   private boolean vipKnown;
 
   /**
-   * The time at which the source began to report local changes, in milliseconds on the clock that
-   * timestamps its records. Only stopping the source resets this time. Switching between the leader
-   * and standby roles does not.
+   * Local records that were last used before this time are not forwarded to the leader. In
+   * milliseconds, on the clock that timestamps the records. Set when ssyncd starts watching Pound
+   * or the kernel for changes, and kept when this member switches between leader and standby.
    */
   private long sinceMs;
 
@@ -127,8 +127,9 @@ public final class LocalChangeForwardingSwitch {
   }
 
   /**
-   * Returns the number of pending forwarded records if records have been pending without a break
-   * for longer than {@link Readiness#MAX_DELAY}. Returns 0 otherwise.
+   * Returns the number of records that are pending on their way from a standby to the leader. A
+   * brief backlog is ignored: the result is 0 if the backlog was empty within the last {@link
+   * Readiness#MAX_DELAY}.
    *
    * <p>On a standby, a record is pending until the leader acknowledges it. On the leader, it is
    * pending until it is written to the proxy or kernel.

@@ -82,7 +82,7 @@ public final class LocalFeed {
     return feed;
   }
 
-  /** Returns whether the endpoint was opened successfully on this host. */
+  /** Returns whether access to the local Pound or kernel tables was opened successfully. */
   public boolean isOpen() {
     return endpoint.isOpen();
   }

@@ -281,7 +281,9 @@ public final class LocalFeedRegistry implements HostRecords {
     byFeed = Map.copyOf(feeds);
   }
 
-  /** Retries the endpoints that failed to open. */
+  /**
+   * Tries again to open access to each Pound or group of kernel tables for which opening failed.
+   */
   public void retryFailedOpens() {
     live.values().removeIf(local -> !local.isOpen());
     reconcileEndpointsWithReplicationState();

@@ -55,9 +55,8 @@ public final class SinkWriteHealthTracker {
   private long failures;
 
   /**
-   * The token of the running promotion write, or null if there is none. A promotion write is the
-   * write with which a new leader restores its records. While it runs, other writes cannot change
-   * the reported sink state.
+   * Identifies the write with which this member, as a new leader, is restoring its records; null if
+   * no such write is running. While it is set, other writes cannot change {@link #state}.
    */
   private @Nullable Object promotionWrite;
 
@@ -90,9 +89,8 @@ public final class SinkWriteHealthTracker {
   }
 
   /**
-   * Called when a new leader's restore of its records is cancelled. Resets the state from WRITING
-   * to IDLE. Also lets other writes change the state again, which they may not do during such a
-   * restore.
+   * Called when a new leader stops restoring its records before it has finished. Resets the state
+   * from WRITING to IDLE, and lets the results of other writes determine the state again.
    */
   synchronized void onPromotionCancelled() {
     promotionWrite = null;
@@ -184,9 +182,9 @@ public final class SinkWriteHealthTracker {
   /**
    * Stores the error of an aborted write without setting the state to FAILED.
    *
-   * <p>While a new leader restores its records, no other write may change the state. If the aborted
-   * write was such a restore, this method lifts that restriction by calling {@link
-   * #onPromotionCancelled}, because the restore may not be retried soon.
+   * <p>If the write was a new leader's restore of its records, also calls {@link
+   * #onPromotionCancelled}. Otherwise the state would stay WRITING until the restore is retried,
+   * which may not happen soon.
    */
   synchronized void onWriteAborted(Object writeToken, String error) {
     lastError = error;

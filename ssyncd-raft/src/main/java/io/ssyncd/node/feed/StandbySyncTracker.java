@@ -44,7 +44,7 @@ final class StandbySyncTracker {
   /**
    * The number of applied log entries that changed the records of this farm or record kind. Pound
    * or the kernel is outdated while this count exceeds {@link #writtenChangeCount}. The count
-   * starts at 1, so that this is the case until the first write.
+   * starts at 1, because both count as outdated before the first write.
    */
   private long changeCount = 1;
 
@@ -112,8 +112,8 @@ final class StandbySyncTracker {
    */
   synchronized void onProxyOrKernelLostRecords(Set<Scope> scopes, long nowNanos) {
     if (!scopes.isEmpty()) {
-      // Count at least one change as unwritten, so that a write becomes due and restores the
-      // records that Pound or the kernel lost.
+      // Count at least one change as unwritten, so that the status shows a lag until the lost
+      // records have been written to Pound or the kernel again.
       changeCount += changeCount == writtenChangeCount ? 1 : 0;
       initialSyncSinceNanos =
           initialSyncSinceNanos == null ? Long.valueOf(nowNanos) : initialSyncSinceNanos;

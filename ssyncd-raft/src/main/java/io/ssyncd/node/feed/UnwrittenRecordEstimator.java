@@ -24,9 +24,9 @@ final class UnwrittenRecordEstimator {
   private static final long KERNEL_RECORD_NANOS = 20_000;
 
   /**
-   * The number of written records that yield one sample for the estimated write time per record. A
-   * write of fewer records mostly measures fixed costs. It therefore yields a sample only if it was
-   * faster per record than the current estimate.
+   * The write time per record is estimated from samples, and a write contributes one sample for
+   * every this many records. A smaller write is dominated by fixed costs, so it contributes a
+   * sample only if it was faster per record than the current estimate.
    */
   private static final long SAMPLE_RECORDS = 500;
 
@@ -37,9 +37,9 @@ final class UnwrittenRecordEstimator {
   private static final int SAMPLES = 5;
 
   /**
-   * The multiple of {@link Readiness#MAX_DELAY} above which a backlog lowers the failover readiness
-   * immediately. The backlog is measured as the estimated time to write its records. A smaller
-   * backlog lowers the readiness only after {@link #GRACE_PERIOD}.
+   * If writing the pending records would take longer than {@link Readiness#MAX_DELAY} times this
+   * factor, the member reports "catching up" immediately. A smaller excess over {@code MAX_DELAY}
+   * is reported only after {@link #GRACE_PERIOD}.
    */
   private static final int IMMEDIATE_REPORT_FACTOR = 2;
 
@@ -81,8 +81,9 @@ final class UnwrittenRecordEstimator {
   private @Nullable Long excessSinceNanos;
 
   /**
-   * The backlog's counters at the start of a write to Pound or the kernel. If the write succeeds,
-   * the changes and losses counted here leave the backlog, and only later ones remain.
+   * The counter values at the start of a write to Pound or the kernel. If the write succeeds,
+   * everything up to these values counts as written. Changes that arrive during the write stay
+   * pending.
    *
    * @param recordChangeCount the number of changes to the replicated records so far
    * @param contentLossCount how many times Pound or the kernel has lost all its records so far, for

@@ -51,12 +51,12 @@ final class StaleOrDuplicateEntryFilter {
   }
 
   /**
-   * Forgets the inferred leader if the given batch shows that a newer leader had already taken
-   * over.
+   * Discards the guess of who the leader was if the given batch proves it wrong.
    *
-   * <p>Log compaction can delete the entry with which the current leader took over. The filter then
-   * infers the leader from the first remaining batch. That inference is wrong if a later batch
-   * comes from a newer leader that also took over in the compacted part of the log.
+   * <p>If the log entry with which a leader took over was compacted away, this filter guesses that
+   * the first remaining batch came from the valid leader. For example, the log starts at index 100
+   * with a batch from a leader that took over at index 50. A later batch from a leader that took
+   * over at index 90 proves that the first leader had already been deposed.
    *
    * @return true if the inferred leader was forgotten
    */

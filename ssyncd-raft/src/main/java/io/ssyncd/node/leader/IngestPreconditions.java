@@ -40,7 +40,7 @@ final class IngestPreconditions {
     vipHere = holdsVip;
   }
 
-  /** Blocks ingest permanently. Called at shutdown. */
+  /** Permanently forbids replicating local changes. Called at shutdown. */
   void close() {
     closed = true;
   }

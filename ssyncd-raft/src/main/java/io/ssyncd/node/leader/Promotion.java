@@ -50,8 +50,8 @@ public final class Promotion {
   private static final Logger log = LoggerFactory.getLogger(Promotion.class);
 
   /**
-   * If a promotion is aborted more than this long after it began, the backoff before its restart is
-   * reset. After an earlier abort, the backoff keeps growing.
+   * A new leader that has to restart its takeover (promotion) waits longer before each restart.
+   * This backoff is reset if the aborted attempt had lasted longer than this duration.
    */
   private static final Duration STABLE_EPOCH_DURATION = Duration.ofSeconds(30);
 
@@ -357,7 +357,8 @@ public final class Promotion {
   }
 
   /**
-   * Stops ingest permanently, so that the queued changes can be committed before {@link #close}.
+   * Permanently stops queuing local changes for replication, so that those already queued can be
+   * committed before {@link #close}.
    */
   public void stopIngest() {
     gate.close();

@@ -218,9 +218,9 @@ public final class QuorumLossSessionRecovery {
   }
 
   /**
-   * Returns whether another member is the leader and receives the client traffic. If so, the
-   * clients' current sessions are on that leader, and the caller clears {@link #mayPredateCluster}
-   * permanently.
+   * Returns whether another member is the leader and receives the client traffic. That leader has
+   * the clients' current sessions, so any sessions that this host created before the cluster was
+   * formed no longer need to be replicated.
    */
   private boolean isAnotherMemberLeadingAndServingClients(LogStatus status) {
     String leader = status.leader();

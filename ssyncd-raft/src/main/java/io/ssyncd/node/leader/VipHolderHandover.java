@@ -46,8 +46,8 @@ public final class VipHolderHandover {
   private long transferTerm = -1;
 
   /**
-   * Whether the VIP holder is reachable. A new leader waits up to {@link #WINDOW} for a chance to
-   * hand leadership to the VIP holder, or twice as long if this flag is set.
+   * Whether the member that holds the VIP is reachable and could lead. If so, a new leader allows
+   * twice the usual time ({@link #WINDOW}) for handing leadership to that member.
    */
   private boolean holderReachable;
 

@@ -6,8 +6,9 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 
 /**
- * Converts keys and records to the form that this host's proxy uses. Two replicated keys thus count
- * as the same if the proxy identifies them by the same key.
+ * Lets the {@code history} command recognise one session under different keys. A key may name its
+ * Pound service by position in pound.cfg or by a stable ID. This class converts both forms to the
+ * one that this host's proxy uses.
  */
 record LocalProxyKeyAliases(HostRecords hostRecords) implements Aliases {
   @Override

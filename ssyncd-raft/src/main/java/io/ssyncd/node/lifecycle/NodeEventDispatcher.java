@@ -275,9 +275,9 @@ public final class NodeEventDispatcher {
       copyBackendStatesFromLeader();
     }
     passLeaderConfigDigestsToLocalEndpoints();
-    // Recompute the readiness before publishing it. A leader with a fault waits only briefly to see
-    // whether the other members report the same fault. An outdated report could make it hand over
-    // to a member that is no better.
+    // Publish an up-to-date readiness, because a leader with a fault soon hands over to a member
+    // that reports none. If this member has just developed the same fault, an outdated report would
+    // cause a useless handover.
     components.readiness.recompute();
     components.statusPublisher.publish();
     components.readinessLog.logChanges(
@@ -303,9 +303,9 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Passes the digest of the leader's configuration of each farm to the code that accesses the
-   * farm's local proxy. That code compares it with the digest of the local configuration. Equal
-   * digests show that a backend that is missing on this host is missing on the leader too.
+   * Gives the code that accesses each local proxy the checksum of the leader's configuration of the
+   * same farm. The checksum matters when a session names a backend that this host lacks: if both
+   * configurations are equal, the leader lacks that backend too.
    */
   private void passLeaderConfigDigestsToLocalEndpoints() {
     String leader = components.raft.status().leader();

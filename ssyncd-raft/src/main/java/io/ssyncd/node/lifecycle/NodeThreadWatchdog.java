@@ -33,8 +33,8 @@ final class NodeThreadWatchdog {
   private static final int MIN_MISSED = 6;
 
   /**
-   * The minimum duration of a stall, in election timeouts. The duration scales with the timeout,
-   * because an operator who sets a long timeout expects long pauses.
+   * The node thread counts as stalled only after it has made no progress for at least this many
+   * election timeouts. An operator who sets a long election timeout expects long pauses.
    */
   private static final int ELECTION_TIMEOUTS = 3;
 

@@ -249,9 +249,9 @@ public final class ClusterMemberView {
   }
 
   /**
-   * Returns a peer whose setup suggests that this host should have an {@linkplain
+   * Checks whether this host is expected to have an {@linkplain
    * io.ssyncd.node.Endpoint#presenceOfOptionalHostFeatures optional feature}, such as a source NAT
-   * rule. This host should have the feature if another member is the leader and has it, or if all
+   * rule, because its peers have it. The feature is expected if a peer that leads has it, or if all
    * other reachable balancers have it.
    *
    * @return a member that has the feature, or empty if this host need not have it

@@ -145,9 +145,9 @@ final class DigestComparison {
   }
 
   /**
-   * Returns the digest that a member reported for one farm, table or map. If the member omitted it
-   * from an otherwise complete report, returns the digest of an empty table. Returns null if the
-   * digest is missing from an incomplete report.
+   * Returns the digest that a member reported for one farm, table or map. Reports omit empty
+   * tables, so a missing entry yields the digest of an empty table. If the report is marked as
+   * incomplete, a missing entry yields null (unknown) instead.
    */
   private static MarkedScopes.@Nullable Marked findReportedDigest(
       ReportedDigest reported, Scope scope) {

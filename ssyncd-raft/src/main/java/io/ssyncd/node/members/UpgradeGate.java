@@ -55,7 +55,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
 
   /**
    * The cached answer to whether log entries of one format may be proposed. Discarded when a new
-   * leadership period (epoch) starts.
+   * leader takes over or a snapshot is restored.
    */
   private record CachedEntryFormatCheck(boolean proposalsAllowed, long checkedAtNanos) {}
 

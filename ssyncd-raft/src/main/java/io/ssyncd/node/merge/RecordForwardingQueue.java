@@ -30,7 +30,9 @@ import org.slf4j.LoggerFactory;
  */
 final class RecordForwardingQueue implements LocalChangeForwardingSwitch.ForwardingQueue {
   /**
-   * How long a collected session is kept while this member has not yet detected the VIP's arrival.
+   * How long a new local session is kept while this host does not appear to hold the VIP. Clients
+   * can arrive before ssyncd notices the VIP. If the VIP is not detected in this time, the session
+   * is discarded instead of forwarded to the leader.
    */
   private static final Duration VIP_DETECTION_TIMEOUT = Duration.ofSeconds(3);
 
@@ -94,10 +96,12 @@ final class RecordForwardingQueue implements LocalChangeForwardingSwitch.Forward
   }
 
   /**
-   * Moves the collected records that may be forwarded to the queue for the leader. A kernel record
-   * may always be forwarded, and a Pound session only if it was used while this host held the VIP.
-   * A record is discarded if it is no newer than the replicated version, or still may not be
-   * forwarded after {@link #VIP_DETECTION_TIMEOUT}.
+   * Moves newly collected records to the queue that is sent to the leader. Records that are no
+   * newer than their replicated version are discarded.
+   *
+   * <p>Kernel records move immediately. A Pound session moves only if it was used while this host
+   * held the VIP. Other sessions wait up to {@link #VIP_DETECTION_TIMEOUT} in case the VIP has just
+   * arrived, and are then discarded.
    *
    * @param timeSinceVipLeft the time since this host last held the VIP; zero while this host holds
    *     the VIP or the VIP's location is unknown

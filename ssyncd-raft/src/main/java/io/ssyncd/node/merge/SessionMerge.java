@@ -38,7 +38,9 @@ import org.jspecify.annotations.Nullable;
  * itself.
  */
 public final class SessionMerge implements StatusPart, TableListener {
-  /** Used as the time since the VIP left if this host has never held the VIP. */
+  /**
+   * A practically infinite "time since this host last held the VIP", for a host that never held it.
+   */
   private static final Duration NEVER = Duration.ofDays(365 * 100);
 
   private static final Duration VIP_POLL_PAUSE = Duration.ofMillis(100);
