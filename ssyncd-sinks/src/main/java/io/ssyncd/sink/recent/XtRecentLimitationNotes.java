@@ -62,7 +62,11 @@ final class XtRecentLimitationNotes {
     return Optional.of(text);
   }
 
-  /** Adds a note with the number of rows that ssyncd will remove at their original expiry time. */
+  /**
+   * Notes in the write report how many rows ssyncd must expire itself. These rows were written with
+   * the current time instead of the client's last-seen time, so the kernel would keep them too
+   * long.
+   */
   void addNoteOnScheduledRowRemovals(long rows, TablePolicy policy) {
     if (rows > 0 && policy.persistence().isPresent()) {
       tally.note(

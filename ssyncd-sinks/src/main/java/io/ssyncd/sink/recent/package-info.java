@@ -6,14 +6,16 @@
  * RecentTableWriteVerifier} verifies the rows. {@code RecentTableEraser} deletes rows at an
  * operator's request.
  *
- * <p>Pending expiries are derived from the rows that this member wrote, so a second write does not
- * extend them. After a restart, the daemon treats rows with a ttl of 0 as its own, because packets
- * do not create such rows.
+ * <p>The stock module stamps each written row with the current time, so the row would stay valid
+ * too long. If {@code recent.policies} sets a lifetime for the table, ssyncd removes the row at the
+ * entry's original expiry time. Writing the entry again does not postpone the removal. After a
+ * restart, ssyncd recognises the rows that it wrote by their IP TTL of 0, which rows created by
+ * packets never have.
  *
- * <p>A write removes a row that the cluster no longer holds if this member wrote the row and no
- * packet has touched it, or if the row was last seen before its entry was deleted. It also removes
- * a row whose client has since moved to another table of the same farm. Other rows stay and are
- * reported as {@code extra}.
+ * <p>A kernel table may contain rows that the cluster no longer holds. A write removes such a row
+ * if this member wrote it and no packet has touched it since. A write also removes rows that were
+ * last seen before the cluster deleted them, and rows whose client has moved to another table of
+ * the same farm. Other rows stay and are reported as {@code extra}.
  *
  * <p>The optional kernel module adds one {@code /proc} command that writes an entry with its
  * original timestamps. If you change what the command does, you must also change the module's
@@ -38,7 +40,8 @@
  * <ul>
  *   <li>A second module beside {@code xt_recent} cannot access the tables or their lock, which are
  *       {@code static} in {@code xt_recent.c}.
- *   <li>A patch can apply with fuzz and produce wrong code that compiles.
+ *   <li>A patch file for {@code xt_recent.c} may apply inexactly to another kernel version, and
+ *       produce wrong code that still compiles.
  *   <li>nftables sets do not store hit times, so they cannot express {@code --hitcount}.
  * </ul>
  */

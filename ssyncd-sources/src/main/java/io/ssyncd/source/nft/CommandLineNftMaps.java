@@ -100,8 +100,9 @@ final class CommandLineNftMaps implements NftMaps {
   }
 
   /**
-   * Looks up the keys. {@code nft get element} prints nothing if any key is missing, so a dry-run
-   * deletion first finds the missing keys.
+   * Looks up the keys in two steps, because {@code nft get element} prints nothing if any key is
+   * missing. First, a dry run ({@code nft -c}) of deleting all keys reports an error for each
+   * missing key. Then {@code nft get element} reads the remaining keys.
    */
   private void lookUpElementsForBatchOfKeys(MapShape map, List<Bytes> keys, List<Element> found)
       throws IOException {

@@ -275,8 +275,8 @@ final class NetlinkSocket implements Closeable {
 
   /**
    * Returns when the kernel created the last received datagram, in milliseconds since 1970. The
-   * creation precedes the receipt, because the kernel builds each datagram during the previous
-   * system call on this socket.
+   * kernel builds each datagram ahead of time, so the result is the start time of the send or recv
+   * call before the one that returned the datagram.
    */
   long lastDatagramCreationTimeMs() {
     return datagramCreatedMs;

@@ -60,8 +60,8 @@ final class NftElementCache {
   }
 
   /**
-   * Adds an element and returns its index. The element starts with no flags, and with both of its
-   * expiry times set to 0. The key must not be in the cache yet.
+   * Adds an element and returns its index. The element starts with no flags. Its expiry time and
+   * its last replicated expiry time are 0. The key must not be in the cache yet.
    */
   int add(Bytes key, Bytes data) {
     if (key.length() != keyBytes) {

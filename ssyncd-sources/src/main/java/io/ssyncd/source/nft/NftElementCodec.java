@@ -46,8 +46,8 @@ final class NftElementCodec {
   }
 
   /**
-   * Decodes one element. Returns null for the catch-all element and for an element with a limit,
-   * which are not replicated.
+   * Decodes one element. Returns null for elements that are not replicated: the map's default
+   * element ({@code *}), and any element with a rate limit, quota or connection limit.
    */
   private static @Nullable Element readElement(NetlinkAttributes from, long listedAtMs) {
     Bytes key = null;

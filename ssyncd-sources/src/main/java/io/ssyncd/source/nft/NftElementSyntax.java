@@ -80,8 +80,8 @@ final class NftElementSyntax {
     int colon = words.indexOf(":");
     List<String> left = colon < 0 ? words : words.subList(0, colon);
     List<String> right = colon < 0 ? List.of() : words.subList(colon + 1, words.size());
-    // Skip the catch-all element and elements with a limit, because they do not bind a client to a
-    // backend.
+    // Skip the map's default element ("*") and elements with a rate limit, quota or connection
+    // limit, because they do not bind a client to a backend.
     if (!left.isEmpty()
         && !left.get(0).equals("*")
         && NftElementLimits.findTrafficLimitExpression(left).isEmpty()) {

@@ -28,10 +28,10 @@ import java.util.concurrent.TimeUnit;
  */
 final class NftMapTracker {
   /**
-   * The number of scans, after a map's first scan, in which newly seen elements are checked for
-   * being outdated. An element is outdated if the cluster has deleted its record or holds a newer
-   * one. The first scan can miss such an element, which then looks new in a later scan. After this
-   * number of scans, every newly seen element is assumed to be new.
+   * For this many scans after a map's first scan, each newly seen element is compared with the
+   * replicated state. The kernel's listing can omit elements, so an old element may look new in a
+   * later scan. Replicating it could undo a deletion or overwrite a newer record. After these
+   * scans, every newly seen element is assumed to be new.
    */
   static final int STALE_CHECK_SCANS = 10;
 
@@ -133,7 +133,8 @@ final class NftMapTracker {
   }
 
   /**
-   * Ends a full scan. The caller must already have looked up all elements that the listing omitted.
+   * Ends a full scan. The kernel's listing of a map can omit elements, so the caller must first
+   * look up, by key, each cached element that was not listed.
    */
   synchronized void endScan() {
     if (beforeFirstScan) {
@@ -293,9 +294,9 @@ final class NftMapTracker {
       return false;
     }
     OpaqueRecord record = local.toRecord();
-    // Treat the element as new if its record was deleted after the map's first scan, or is being
-    // deleted now. The first scan then did not miss the element. It was added to the kernel again
-    // later, for example from a saved copy of the map.
+    // Treat the element as new if its record is being deleted, or was deleted after the map's first
+    // scan. Such an element was removed from the kernel and then added again, for example from a
+    // saved copy of the map.
     if (reporter.isDeleting(record.key())
         || reporter.table().droppedAtMs(record.key()).orElse(Long.MIN_VALUE) > firstScanEndMs) {
       return false;
@@ -332,8 +333,8 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns whether the element was last used before the latest clear or purge of its map, which
-   * may have happened while this daemon was down.
+   * Returns whether an operator has cleared the map, or purged any of its records, since the
+   * element was last used. This includes commands that ran while this daemon was down.
    */
   private boolean wasMapClearedOrPurgedAfterLastUse(OpaqueRecord local) {
     OptionalLong watermark = reporter.table().clearedOrPurgedAtMs(local.key().scope());

@@ -16,9 +16,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Replicates a new client's nftables element without waiting for the next scan of the maps. When
  * conntrack reports a new connection, this class looks up the keys under which a map may have
- * stored the client. The lookups use their own netlink socket, so they never wait for a scan.
- * Clients that are already known, or that arrive while the lookups have used up their CPU limit,
- * are left to the next scan.
+ * stored the client. The lookups use their own netlink socket, so they never wait for a scan. The
+ * lookup is skipped if the client is already known. Lookups also have a CPU limit, and the next
+ * scan finds any client that they miss.
  */
 final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable {
   /** The nftables lookups for new clients may use at most 1/10 of one CPU on average. */

@@ -66,8 +66,8 @@ final class NftScriptBuilder {
   }
 
   /**
-   * Converts nft's error lines to refusals. Lines that do not refer to a line of the script are
-   * ignored.
+   * Parses nft's error output into the key and the reason for each rejected element. Errors without
+   * a script line number are ignored.
    */
   List<Refusal> parseRefusals(List<String> errorLines) {
     List<Refusal> refused = new ArrayList<>();

@@ -48,9 +48,10 @@ final class NftStandbyChangeFilter {
 
   /**
    * Resolves a conflict in which the local element and the replicated record name different
-   * backends for one client. The replicated record wins if it has not expired, and this host
-   * created the element only shortly before the element's last use. Otherwise the local element
-   * wins. See {@link io.ssyncd.node.SessionSource#resolveBackendConflict}.
+   * backends for one client. An unexpired replicated record wins if the client is known to have
+   * used the local backend for less than 10 s. This keeps a balancer that holds the VIP only
+   * briefly from reassigning clients. Otherwise the local element wins. See {@link
+   * io.ssyncd.node.SessionSource#resolveBackendConflict}.
    */
   SessionRecord resolveBackendConflict(SessionRecord local, SessionRecord replicated) {
     boolean live =

@@ -179,8 +179,8 @@ final class LegacyFrameImporter {
   }
 
   /**
-   * Tracks a record as imported when the legacy master's frame caused no change in the cluster.
-   * Does nothing if the key is neither tracked already nor in the replicated state.
+   * Counts a record as imported although the legacy master's frame changed nothing in the cluster.
+   * The record counts only if the cluster holds it or this import has already counted it.
    */
   private void markUnchangedRecordAsImported(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicatedRecord(key) != null) {

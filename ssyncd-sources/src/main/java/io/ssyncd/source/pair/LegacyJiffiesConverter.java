@@ -9,9 +9,9 @@ import org.jspecify.annotations.Nullable;
  * neither the counter's current value nor its rate, so this class estimates when the counter was
  * zero.
  *
- * <p>A timestamp is always in the past when it arrives. Its arrival time, minus the duration of its
- * ticks, is therefore the latest time at which the counter can have been zero. The earliest of
- * these times is the estimate.
+ * <p>Each received timestamp gives an upper bound for that time. For example, 2,500 jiffies at 250
+ * Hz are 10 s, so the counter was zero at least 10 s before that timestamp arrived. The earliest
+ * bound is the estimate.
  *
  * <p>With live updates, the error is the master's reporting delay (0.6 to 1.5 s measured). Before
  * the first live update, the error is the age of the newest entry. The error only makes entries

@@ -23,16 +23,16 @@ import java.util.Objects;
  */
 public final class LocalRecordCreationTimes {
   /**
-   * How long a client must use a locally assigned backend before it replaces the client's
-   * replicated backend. During a failover, a balancer may hold the VIP for only a moment. Without
+   * How long a client must use a backend that this host assigned before that assignment overrides
+   * the replicated one. During a failover, a balancer may hold the VIP for only a moment. Without
    * this delay, its assignments in that moment would overwrite the replicated ones.
    */
   static final Duration SETTLE_TIME = Duration.ofSeconds(10);
 
   /**
-   * How long a record's creation time is remembered after this host last created or deleted the
-   * record. A record that is created again within this period keeps the remembered time. A record
-   * that is created again later counts as a new session.
+   * How long a client's earlier record affects a new record with the same key. The period starts
+   * when this host creates or deletes the record. Creating the record again within this period does
+   * not restart its {@link #SETTLE_TIME}. After the period, it counts as a new session.
    */
   static final Duration EXPIRY = Duration.ofMinutes(10);
 

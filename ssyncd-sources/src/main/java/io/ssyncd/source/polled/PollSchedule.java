@@ -42,9 +42,9 @@ public final class PollSchedule {
   public static final int LOOKS_WEIGHED = 4;
 
   /**
-   * The maximum scan interval during a table's first few scans, which measure its scan cost. This
-   * maximum is raised for a table whose scans would otherwise use more than {@link #WARM_UP_SHARE}
-   * of one CPU.
+   * A table's first few scans measure its scan cost, and run at most this far apart. The exception
+   * is an expensive table, which gets a longer interval to keep its scans within {@link
+   * #WARM_UP_SHARE} of one CPU.
    */
   static final long WARM_UP_NANOS = 1_000_000_000;
 

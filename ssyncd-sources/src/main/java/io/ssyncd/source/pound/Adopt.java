@@ -1,8 +1,7 @@
 package io.ssyncd.source.pound;
 
 /**
- * The policy that decides whether to replicate the sessions that the local Pound already holds when
- * this member becomes the leader.
+ * Decides whether a new leader adopts (replicates) the sessions that its local Pound already holds.
  */
 public enum Adopt {
   /**

@@ -69,9 +69,9 @@ final class DumpEndDetector {
   }
 
   /**
-   * The delay between Pound's reading of the dump request and ssyncd's sending of the end marker.
-   * The marker is a frame that Pound ignores. Pound reads the marker only after it has sent the
-   * whole dump, so the dump has ended once the marker is read.
+   * How long ssyncd waits to send the end marker after Pound has read the dump request. The marker
+   * is a no-op frame. Pound reads nothing while it sends a dump, so the dump has ended once Pound
+   * reads the marker.
    *
    * <p>Without the delay, Pound could read the request and the marker in one {@code recv} call, and
    * the dump would appear to be complete too early. The delay is about 10,000 times as long as

@@ -67,9 +67,9 @@ final class ExpiredPoundSessionSweep {
   }
 
   /**
-   * Returns whether the local Pound lacks the session, or its copy is known to have expired. Only
-   * then may a session that has expired in the replicated state be deleted, because Pound may have
-   * seen a more recent use that is not replicated yet.
+   * Returns whether the local Pound lacks the session, or its copy is known to have expired. If the
+   * result is false, the replicated session must be kept even if it looks expired. Pound may have
+   * seen a more recent request that is not replicated yet.
    */
   boolean isExpiredOrAbsentInLocalPound(HttpKey key) {
     HttpKey localKey = toPoundKey(key);

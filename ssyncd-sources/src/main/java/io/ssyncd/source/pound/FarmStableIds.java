@@ -46,8 +46,8 @@ final class FarmStableIds {
   /**
    * One of the services that match a stable ID. Several services can match the same ID.
    *
-   * @param lowPriority whether this service is ignored when a service without low priority also
-   *     matches
+   * @param lowPriority true if this service has a name, but matches the ID only by its request
+   *     rules. An unnamed service with the same rules takes precedence.
    */
   private record ServiceMatchingStableId(ServiceWithStableIds service, boolean lowPriority) {}
 

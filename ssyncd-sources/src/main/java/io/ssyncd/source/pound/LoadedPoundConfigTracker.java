@@ -21,16 +21,15 @@ final class LoadedPoundConfigTracker {
   private static final int MAX_VERSIONS = 8;
 
   /**
-   * The tolerance for deciding which version of pound.cfg a Pound without a monitor (parent)
-   * process loaded. A version written up to this long after the process's measured start time still
-   * counts as loaded. The process may have started as a script that wrote pound.cfg and then
-   * executed Pound.
+   * ssyncd assumes that Pound loaded a pound.cfg that was written up to this long after the process
+   * started. The process may have begun as a script that wrote the file and then executed Pound.
+   * Applies to a Pound that runs without a monitor (parent) process.
    */
   private static final long START_SLACK_MS = 100;
 
   /**
-   * The tolerance for deciding which version of pound.cfg a forked Pound worker uses. A version
-   * written up to this long after the worker's measured start time still counts as loaded.
+   * ssyncd assumes that a forked Pound worker uses a pound.cfg that was written up to this long
+   * after the worker's measured start time.
    *
    * <p>The value covers only the error in measuring the start time. That is enough, because Pound's
    * monitor (parent) process reads pound.cfg before it forks the worker.

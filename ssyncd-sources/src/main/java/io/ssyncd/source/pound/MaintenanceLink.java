@@ -35,9 +35,8 @@ public final class MaintenanceLink {
   private volatile @Nullable AppliedEnableDisableOverrides applied;
 
   /**
-   * Records that a Pound process is known to have certain overrides, because ssyncd either applied
-   * them to the process or read them from it. The overrides are the encoded list of services and
-   * backends that operators have disabled or enabled.
+   * A Pound process, and the encoded list of its services and backends that operators have disabled
+   * or enabled. ssyncd either applied this list to the process or read it from the process.
    */
   private record AppliedEnableDisableOverrides(
       @Nullable PeerProcess process, Bytes encodedOverrides) {}
@@ -144,9 +143,9 @@ public final class MaintenanceLink {
   }
 
   /**
-   * Disables and enables the local Pound's services and backends to match the leader's Pound. The
-   * leader's state is applied only once to each Pound process, until that state changes. Later
-   * manual changes to the local Pound are therefore preserved.
+   * Disables and enables the local Pound's services and backends to match the leader's Pound. After
+   * one success, further calls do nothing until the leader's state changes or the local Pound
+   * restarts. Until then, manual changes to the local Pound are preserved.
    *
    * @return descriptions of the services and backends that were disabled or enabled
    */

@@ -98,9 +98,8 @@ public final class Mirror {
   }
 
   /**
-   * Reads the dump sequence number from the last eight bytes of an encoded session. The number
-   * identifies the last session dump that ssyncd requested before Pound's latest report of the
-   * session.
+   * Reads the dump sequence number from the last eight bytes of an encoded session. ssyncd numbers
+   * its dump requests, and tags each session that Pound reports with the latest number.
    */
   private static long readDumpSequenceNumber(PackedView.Cursor at) {
     return ByteBuffer.wrap(at.bytes()).getLong(at.offset() + at.length() - Long.BYTES);

@@ -90,10 +90,9 @@ public final class PoundConnection {
   }
 
   /**
-   * Returns whether ssyncd has received all of Pound's session events, with none missed because of
-   * ssyncd's own writes. Pound sends no events while it processes a session that ssyncd wrote. The
-   * result is therefore false after a write, until a later dump completes or {@link #nothingMissed}
-   * is called.
+   * Returns whether Pound is known to have told ssyncd about every session change. Pound sends no
+   * events while it processes a session that ssyncd wrote. The result is therefore false after a
+   * write, until a later dump completes or {@link #nothingMissed} is called.
    */
   public boolean isTelling() {
     return sendsBeforeLastDump == sends.get();

@@ -15,9 +15,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class PoundDeletionPolicy {
   /**
-   * The margin for rounding errors in the check whether a forward clock step made a session expire.
-   * The margin is needed because the check uses two values that are rounded to whole seconds:
-   * Pound's timestamps, and the offset between this host's clock and cluster time.
+   * The rounding margin for deciding whether a forward clock step made a session expire. Pound's
+   * timestamps, and this host's offset from cluster time, are both rounded to whole seconds.
    */
   private static final long ROUNDING_MS = 1_000;
 

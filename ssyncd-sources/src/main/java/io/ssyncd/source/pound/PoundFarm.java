@@ -278,8 +278,8 @@ public final class PoundFarm {
   }
 
   /**
-   * A replicated session converted to the listener, service and backend positions of the local
-   * pound.cfg, or the reason why it cannot be converted.
+   * A replicated session's place in the local pound.cfg: the positions of its listener, service and
+   * backend. Holds either the session with these positions, or the reason why it has none.
    *
    * @param session the session with pound.cfg positions, or null if it cannot be mapped
    * @param reason why the session cannot be mapped

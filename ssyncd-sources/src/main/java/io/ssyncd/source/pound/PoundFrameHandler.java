@@ -169,9 +169,10 @@ final class PoundFrameHandler {
   }
 
   /**
-   * Tells {@link StandbySyncVerificationSchedule} whether a session that Pound deleted had expired.
-   * If it had not, the schedule calls for a session dump. If it had, the schedule learns when Pound
-   * last swept its expired sessions.
+   * Passes a session deletion to the schedule of a standby's session dumps ({@link
+   * StandbySyncVerificationSchedule}). The deletion of an unexpired session makes a dump due,
+   * because ssyncd may have missed further deletions. The deletion of an expired session shows when
+   * Pound runs its periodic expiry sweep.
    *
    * <p>If both arguments are null, the session counts as expired, because ssyncd discards its
    * copies of expired sessions.

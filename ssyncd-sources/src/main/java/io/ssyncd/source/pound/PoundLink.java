@@ -183,9 +183,9 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /**
-   * Returns the time until the next check of a Pound that sends no session events. The check
-   * requests a session dump. Returns zero if a dump may be requested now, which is always the case
-   * if Pound sends events.
+   * Returns the time until the next check of a "deaf" Pound, which is one that sends no session
+   * events. The check requests a session dump. Returns zero if a dump may be requested now, which
+   * is always the case if Pound sends events.
    *
    * @param on the connection to Pound
    */
@@ -198,8 +198,9 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /**
-   * Checks whether a Pound that stopped sending session events has resumed. Call this method
-   * periodically. It does nothing until the delay from {@link #deafPause} has elapsed.
+   * Checks whether a "deaf" Pound, which is one that stopped sending session events, has resumed.
+   * Call this method periodically. It does nothing until the delay from {@link #deafPause} has
+   * elapsed.
    *
    * <p>The check blocks until Pound responds, or has been unresponsive for {@link
    * PoundLinkConfig#answerTimeout}.

@@ -101,11 +101,11 @@ public record PoundLinkConfig(
    * removed when it has been idle for its TTL, plus the throttling interval for last-access
    * updates, plus {@code grace}.
    *
-   * <p>The grace period lets Pound expire the session first. Pound 2.8a.15 deletes expired sessions
-   * during a backend health check, if 60 s have passed since it last did so. The gap can therefore
-   * reach 118 s (two health checks with {@code Alive 59} in pound.cfg), or more if Pound waits for
-   * dead backends. The default of three minutes covers this delay and Pound's rounding to whole
-   * seconds.
+   * <p>The grace period lets Pound expire the session first. Pound 2.8a.15 sweeps expired sessions
+   * only during a backend health check, and at most once every 60 s. With a check every 59 s
+   * ({@code Alive 59} in pound.cfg), the sweeps are therefore 118 s apart. Waiting for dead
+   * backends can delay them further. The default of three minutes covers this delay and Pound's
+   * rounding to whole seconds.
    *
    * @param grace the extra idle time, which must exceed the longest time between two of Pound's
    *     sweeps

@@ -28,8 +28,7 @@ public final class PoundMonitor {
   private static final Duration PING_TIMEOUT = Duration.ofSeconds(2);
 
   /**
-   * How long Pound may be suspended (SIGSTOP), or ssyncd may take to reconnect to it, before Pound
-   * counts as unavailable.
+   * Pound counts as unavailable once it has been suspended (SIGSTOP) or disconnected for this long.
    */
   private static final Duration GRACE = Duration.ofMillis(1_200);
 

@@ -21,9 +21,9 @@ final class PoundRestartDetector {
    */
   void chooseExpectedPoundProcess(
       @Nullable PeerProcess connectedProcess, @Nullable PeerProcess lastWrittenProcess) {
-    // Normally expect the Pound process to which ssyncd last wrote the replicated sessions. If
-    // Pound has restarted since then and that was already reported, expect the new process instead,
-    // even if writing to it failed. Otherwise the restart would be reported twice.
+    // Normally expect the Pound process to which ssyncd last wrote the replicated sessions. The
+    // exception is a new process whose restart was already reported. Expect that process even if
+    // writing to it failed, so that the same restart is not reported twice.
     boolean alreadyReported =
         connectedProcess != null && connectedProcess.equals(reportedAsReplacement);
     bound = lastWrittenProcess == null || alreadyReported ? connectedProcess : lastWrittenProcess;
