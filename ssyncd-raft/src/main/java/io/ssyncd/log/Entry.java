@@ -138,8 +138,8 @@ public sealed interface Entry {
   }
 
   /**
-   * An entry for an additional state machine, such as the one for file sets. It does not change the
-   * replicated records.
+   * An entry for a "service", which here means an additional state machine that shares the Raft
+   * log, such as the one for file sets. The entry does not change the replicated records.
    *
    * @param service the state machine's code, from {@link EntryCodec#FIRST_SERVICE} to 255
    * @param content the payload, which only that state machine interprets
@@ -162,8 +162,8 @@ public sealed interface Entry {
     record StartFeed(Feed feed) implements Operation {}
 
     /**
-     * Disables replication of a feed (a load-balanced service, or a group of xt_recent tables or
-     * nftables maps). The records already replicated are kept.
+     * Disables replication of a feed, which is one farm, all xt_recent tables or all nftables maps.
+     * The records already replicated are kept.
      */
     record StopFeed(Feed feed) implements Operation {}
 

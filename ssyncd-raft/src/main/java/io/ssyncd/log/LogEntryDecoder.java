@@ -103,9 +103,9 @@ final class LogEntryDecoder {
   }
 
   /**
-   * Reads a record kind, such as Pound session or xt_recent entry. If older ssyncd releases do not
-   * know the kind, the log entry's header must list it as a format extension. Otherwise the entry
-   * is malformed.
+   * Reads a record kind, such as Pound session or xt_recent entry. A kind that older releases do
+   * not know must be declared in the log entry's header, so that those releases halt. An entry that
+   * lacks this declaration is rejected as malformed.
    */
   private Kind readKind() throws MalformedEntryException {
     Kind kind = Kind.ofCode(reader.readU8("kind"));

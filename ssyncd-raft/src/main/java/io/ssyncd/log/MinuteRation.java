@@ -4,9 +4,9 @@ import java.time.Duration;
 import java.util.OptionalLong;
 
 /**
- * A rate limiter for log messages that remote peers can trigger. It allows a fixed number of
- * messages per minute, and counts the suppressed ones. For a message that is always the same, use
- * {@link RepeatedFailure}. Thread-safe.
+ * A rate limiter that rations log messages to a fixed number per minute, and counts the suppressed
+ * ones. It is meant for messages that remote peers can trigger. For a message that is always the
+ * same, use {@link RepeatedFailure}. Thread-safe.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
@@ -29,7 +29,7 @@ public final class MinuteRation {
   }
 
   /**
-   * Records one event, and decides whether its message may be logged.
+   * Records one event, and decides whether to "say" (log) its message.
    *
    * @param nowNanos the current {@link System#nanoTime}
    * @return empty if the message must be suppressed; otherwise the number of messages suppressed

@@ -64,10 +64,10 @@ public final class OwnFiles {
   }
 
   /**
-   * Makes a directory and its files private by removing their group and world permissions, and logs
-   * a warning if the directory had any. A directory that other users share, such as /tmp or
-   * /var/lib, is left unchanged with a warning. If the mode cannot be changed, the warning gives
-   * the commands to run as root.
+   * Closes a directory and its files to other users, like {@code chmod go=}. Logs a warning if
+   * other users had access to the directory. A shared directory, such as /tmp or /var/lib, is left
+   * unchanged with a warning. If the mode cannot be changed, the warning gives the commands to run
+   * as root.
    */
   public static void close(Path directory) {
     try {
@@ -104,8 +104,8 @@ public final class OwnFiles {
   }
 
   /**
-   * Makes one file or directory private by removing all group and world permissions. Symbolic links
-   * are skipped. A failure is only logged, because the parent directory is expected to be private.
+   * Closes one file or directory to other users, like {@code chmod go=}. Symbolic links are
+   * skipped. A failure is only logged, because the parent directory is expected to be private.
    */
   public static void closeOne(Path file) {
     try {

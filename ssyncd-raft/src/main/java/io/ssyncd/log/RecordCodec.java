@@ -65,8 +65,9 @@ public final class RecordCodec {
   }
 
   /**
-   * Returns the offset, within an encoded key, of the byte that holds the key's length. In a Pound
-   * key, the listener and service numbers precede that byte.
+   * Returns the offset at which the counted (length-prefixed) part of an encoded key starts. The
+   * offset is 8 for a Pound key, which begins with the listener and service numbers, and 0 for all
+   * other keys.
    */
   public static int countedAt(Kind kind) {
     return kind == Kind.HTTP ? 4 + 4 : 0;

@@ -19,7 +19,7 @@ public final class RepeatedFailure {
   public RepeatedFailure() {}
 
   /**
-   * Records one failure, and decides whether it may be logged.
+   * Records one failure, and decides whether to "say" (log) it.
    *
    * @param nowNanos the current {@link System#nanoTime}
    * @return 0 if the message must be suppressed; otherwise the number of failures since the last

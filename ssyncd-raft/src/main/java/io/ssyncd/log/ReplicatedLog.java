@@ -122,9 +122,9 @@ public interface ReplicatedLog extends AutoCloseable {
   LogCursor read();
 
   /**
-   * Returns an operator message that explains why this member is not part of its cluster, for
-   * example because it was removed or not yet added. Returns null if it is a member or no peer has
-   * responded. Never blocks.
+   * Returns a message for operators that explains why this member is outside its cluster, for
+   * example because it was removed or not yet added. Returns null if it belongs to the cluster or
+   * no peer has responded. Never blocks.
    */
   @Nullable String outside();
 
@@ -191,8 +191,9 @@ public interface ReplicatedLog extends AutoCloseable {
   int MAX_NOTICE_BYTES = 8 * 1024;
 
   /**
-   * Sets the ranking of successors for automatic leadership transfers. Such a transfer happens when
-   * the leader is closed, is removed or runs out of disk space. Witnesses always rank last.
+   * Sets which members the leader prefers as its heirs (successors) in an automatic leadership
+   * transfer. Such a transfer happens when the leader is closed, is removed or runs out of disk
+   * space. Witnesses always rank last.
    *
    * @param ranking compares two members; the greater one is the preferred successor. It runs on the
    *     log's threads and must not block
@@ -220,8 +221,8 @@ public interface ReplicatedLog extends AutoCloseable {
   int MAX_TALK_BYTES = 256 * 1024;
 
   /**
-   * The handler for requests (RPCs) that other members send directly with {@link
-   * ReplicatedLog#ask}. Called on the log's threads, so it must not block.
+   * The handler for "questions", which are the requests (RPCs) that other members send directly
+   * with {@link ReplicatedLog#ask}. Called on the log's threads, so it must not block.
    */
   @FunctionalInterface
   interface Questions {

@@ -272,10 +272,9 @@ final class FileSetPublisher {
   /**
    * Returns whether this member has the cluster's current version installed.
    *
-   * <p>Also returns true if the cluster has rolled back to the current version, but this member
-   * still has the failed version installed. The member may be unable to roll back, for example
-   * because an upgraded service rejects its old configuration. It must therefore be allowed to
-   * publish a fix.
+   * <p>Also returns true if this member is stuck on a version that was rolled back. For example,
+   * the cluster went back from version 8 to 7, but this member's upgraded service rejects 7. The
+   * member keeps 8, and must be allowed to publish a fix.
    */
   private boolean hasAppliedCurrentVersion(FileSetVersionHistory history) {
     FileSetVersion live = history.find(tree.installedVersion());

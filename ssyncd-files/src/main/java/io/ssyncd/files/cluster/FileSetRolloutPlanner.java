@@ -132,10 +132,9 @@ final class FileSetRolloutPlanner {
             version, State.BACK, member.name() + ": " + progress.reason());
       }
       if (state == null || state.liveVersion() != version.number()) {
-        // This member is next to reload, but has not installed the new version yet. Wait for it,
-        // unless it has refused the version or the timeout has expired. In those cases, skip the
-        // member instead of aborting the rollout, because other members have already begun to
-        // install the version.
+        // The next member to reload has not installed the new version yet. Wait until it does. If
+        // it refuses the version or times out, skip it. The rollout continues, because other
+        // members have already begun to install the version.
         if (state != null
                 && state
                     .preparationProgress()

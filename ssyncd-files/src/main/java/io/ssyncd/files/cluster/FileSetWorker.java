@@ -33,9 +33,8 @@ final class FileSetWorker implements AutoCloseable {
   private static final long SHUTDOWN_TIMEOUT_MS = 10_000;
 
   /**
-   * The minimum interval between the starts of two {@link io.ssyncd.files.LocalEditHistory}
-   * updates, as a multiple of the first update's duration. It limits the share of time spent on
-   * these updates.
+   * Limits the share of time spent on updating the {@link io.ssyncd.files.LocalEditHistory}. If an
+   * update takes 100 ms, the next one starts at least 500 ms after that update began.
    */
   private static final int OBSERVE_INTERVAL_FACTOR = 5;
 
@@ -315,9 +314,9 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /**
-   * Records the current contents of the files that a user is editing. An incoming version may later
-   * contain a file with one of the recorded contents. The local file is then known to be a newer
-   * edit of the incoming file, so it is kept and no conflict is reported.
+   * Records the current contents of locally edited files, to avoid false conflicts. For example, a
+   * user saves content A and then B, and a version with A arrives. The history shows that B is a
+   * later edit of A, so B is kept and no conflict is reported.
    */
   private void updateLocalEditHistoryIfDue() {
     long began = System.nanoTime();

@@ -97,11 +97,10 @@ final class LiveDirectorySwitcher {
     long base = tree.resumeInstallAndGetLastCompleteVersion();
     FileSetVersionHistory versions = context.table().historyOf(name);
     FileSetVersion own = ownVersions.findApprovedLocalVersionBasedOn(versions, base);
-    // Normally, only edited files are saved as conflict copies. Edits are found by comparing the
-    // directory with the version that this member last published. Save all existing files instead
-    // if that comparison is unreliable. This is the case if the cluster may have pruned that
-    // version from its history, or if the directory has no installed version (its disk may have
-    // been replaced).
+    // Normally, only edited files are backed up as conflict copies. Back up unedited files too if
+    // it is unclear which version the directory is based on. That happens in two cases:
+    // - This member published a version, but has none installed (the disk may be new).
+    // - This member proposed a version that the cluster may have pruned from its history.
     boolean inDoubt =
         base == 0 ? own != null : ownVersions.mayLocalProposalHaveBeenPruned(versions, base);
     if (base == 0) {
@@ -129,10 +128,9 @@ final class LiveDirectorySwitcher {
             && mayNextVersionContainLocalEdit(
                 base, manifest, AlreadyPublishedLocalEdits::isIncomingChangeAlreadyMadeLocally);
     if (duplicate && !preserveBase) {
-      // A user has made a local edit that equals one of the new version's changes. A rollback of
-      // the version would undo that edit, so it must then be saved as a conflict copy. Record the
-      // version's number for that purpose. Do so before changing any file, so that the record
-      // survives a crash during the installation.
+      // A user has already made one of the new version's changes locally, so a rollback would undo
+      // that user's edit too. Flag the version, so that a rollback saves the edit as a conflict
+      // copy. Store the flag before changing any file, in case the installation crashes.
       stateFile.setUnconfirmedVersionWithLocalEdits(next.number());
     }
     stateFile.saveManifestHashOfVersionToInstall(base, next.number(), next.manifest());
@@ -185,9 +183,9 @@ final class LiveDirectorySwitcher {
         : isUnconfirmedVersionWithLocalEdits(installed)) {
       return true;
     }
-    // An interrupted installation may have left files of a version newer than installedVersion in
-    // the directory. Check whether such a version contained this member's edits and was rolled
-    // back, because its files must then be saved as conflict copies.
+    // Also check the newer versions that were rolled back. If the installation of one was
+    // interrupted, some of its files may still be in the directory. Those files need conflict
+    // copies if the version contained this member's edits.
     return tree.installedVersion() != installedVersion
         && versions.all().stream()
             .anyMatch(

@@ -75,9 +75,8 @@ final class LocalEditPublisher {
         && !directoryDigest.equals(refusedDigest)
         && System.nanoTime() - retryAtNanos >= 0) {
       publishInProgress = true;
-      // Forget which directory contents were last refused, because this attempt replaces the
-      // warning about them. If a user later restores the refused contents, publishing is then
-      // retried and the warning reappears.
+      // The files have changed since any earlier refusal, so forget that refusal. Otherwise, if a
+      // user put the refused files back, they would be skipped without a new attempt or warning.
       refusedDigest = null;
       CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
       var unused =

@@ -11,8 +11,8 @@ import java.util.Set;
  * Remembers the file set versions that this member has recently proposed, and where their files
  * came from.
  *
- * <p>A member does not install a version that it proposed from its own live directory, because that
- * would overwrite newer local edits.
+ * <p>If a version came from this member's live directory, the member only marks it as installed.
+ * Writing the version's files again would overwrite edits made since the proposal.
  *
  * <p>A version matches a proposal only if it has the same author, content and preceding version.
  * Equal content is not enough: a user may have reverted the directory since the proposal, so any

@@ -128,11 +128,10 @@ final class LocallyPublishedVersionTracker {
     }
     if (version.state() == State.BACK && live != version.number()) {
       FileSetVersion repair = findApprovedLocalVersionBasedOn(versions, version.number());
-      if (repair
-          // The cluster rolled this version back, but this member could not do so and published a
-          // corrected version instead. The member's local edits were therefore never undone and
-          // need no conflict copy.
-          != null) {
+      if (repair != null) {
+        // The cluster rolled this version back, but this member could not do so and published a
+        // corrected version instead. The member's local edits were therefore never undone and
+        // need no conflict copy.
         return repair.state() == State.PROVEN;
       }
       FileSetVersion before = versions.find(version.base());

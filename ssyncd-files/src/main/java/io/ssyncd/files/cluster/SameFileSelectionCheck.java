@@ -13,10 +13,10 @@ import java.util.TreeSet;
  * exclude} and {@code only} select those files. If the settings differed, a member would delete its
  * local files that the publisher had left out.
  *
- * <p>Normally, only reachable members are compared. If {@code only} is set, unreachable members
- * must also have reported the same patterns earlier. A member without that setting, such as one
- * that runs ssyncd 1.0.0, could otherwise delete most of its directory. The reports are stored on
- * disk, so that they survive a restart.
+ * <p>Normally, only reachable members are compared. If the allowlist {@code only} is set, every
+ * member must have confirmed the same patterns, even one that is unreachable now. A member without
+ * the allowlist, such as one that runs ssyncd 1.0.0, would treat all unlisted files as deleted. The
+ * confirmations are stored on disk, so that they survive a restart.
  *
  * <p>Used only by the file set's thread.
  */

@@ -7,9 +7,9 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Detects whether any replicated record has changed within the last second. It compares digests,
- * because the log index also advances for entries that contain no records. Thread-safe, and cheap
- * to call often.
+ * Detects whether any replicated sticky session has changed within the last second. It polls the
+ * digests of the session tables. The Raft log index is no substitute, because unrelated entries
+ * advance it too. Thread-safe, and cheap to call often.
  */
 final class SessionActivityDetector implements BooleanSupplier {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);

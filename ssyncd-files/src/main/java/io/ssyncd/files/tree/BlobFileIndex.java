@@ -189,9 +189,9 @@ final class BlobFileIndex {
    * Removes all unreferenced blobs from the index, and returns the blob files to pass to {@link
    * #removeUnreferencedBlobsFrom}.
    *
-   * <p>This method also indexes any new blob files, but returns them only from the next call on.
-   * Their blobs may be in use although they are too new to appear in {@code referenced}, so
-   * compacting them now would be unsafe.
+   * <p>A blob file that this call finds for the first time is indexed, but is not collected until
+   * the next call. The file may be newer than {@code referenced}, so its blobs may be in use
+   * without being listed there.
    */
   synchronized List<Path> beginGarbageCollection(Collection<Hash> referenced) throws IOException {
     deleteStaleTempFiles();

@@ -223,10 +223,10 @@ final class ConflictCopies {
       if (!each.hasConflictCopy()
           && version >= each.previousVersion()
           && each.undoneOwnerAndMode().equals(RevertedLocalChanges.describeOwnerAndMode(entry))) {
-        // The conflict report describes a local deletion, owner change or mode change that an
-        // installation undid. The rolled-out version now contains the same change. Clear the report
-        // only once the live file has the change too. Until then, publishing the live file could
-        // undo the change again.
+        // This conflict is about a local deletion, chown or chmod that an installation undid. The
+        // rolled-out version makes the same change, which resolves the conflict. Keep reporting it
+        // until the live file has the change too, because publishing the unchanged file could undo
+        // the change again.
         if (each.undoneOwnerAndMode().equals(describeOwnerAndMode(root.resolve(each.path())))) {
           redone.add(each);
         } else {

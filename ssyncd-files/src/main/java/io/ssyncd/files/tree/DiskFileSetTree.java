@@ -413,8 +413,8 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
       }
     } catch (FileSetRefusedException e) {
       if (e.reason() == FileSetRefusedException.RefusalReason.SHRUNK) {
-        // SHRUNK here means that the file set's directory is missing, so do not blame local edits
-        // for the failure.
+        // The file set's directory is missing, which the scanner reports as SHRUNK. Rethrow the
+        // exception as it is, because local edits did not cause the failure.
         throw e;
       }
       if (commandRunner.hasCheckCommand()

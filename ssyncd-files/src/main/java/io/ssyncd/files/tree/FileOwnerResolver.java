@@ -36,10 +36,10 @@ final class FileOwnerResolver {
   private final Map<String, GroupPrincipal> groups = new HashMap<>();
 
   /**
-   * Checks that each owner and group in a manifest exists on this host under exactly that name. To
-   * test this, sets the owner or group on a temporary file and reads the name back. An alias, or a
-   * numeric ID that has a name on this host, is read back under another name. Installed files would
-   * then appear to be locally edited.
+   * Checks that each owner and group in a manifest exists on this host under exactly that name. The
+   * check assigns each name to a temporary file and reads it back. For example, the owner "33" may
+   * be read back as "www-data", and an alias as the account's main name. Files with such an owner
+   * would look locally edited as soon as they were installed.
    *
    * @param probeDirectory a directory in which to create the temporary file
    * @throws FileSetRefusedException if an owner or group is unknown or has another name

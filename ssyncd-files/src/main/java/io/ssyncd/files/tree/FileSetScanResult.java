@@ -127,8 +127,8 @@ final class FileSetScanResult {
    * Clears the error that blocks publishing because a directory has the sticky bit.
    *
    * <p>Call this if the scan is used only for the check command, which the sticky bit does not
-   * affect. Otherwise the check would fail and the local edits would be discarded for nothing,
-   * because discarding them does not remove the sticky bit.
+   * affect. The error would count as a failed check, which moves the local edits to conflict
+   * copies. That would not help, because the sticky bit would remain.
    */
   void ignoreStickyBitOnDirectories() {
     stickyBitError = null;

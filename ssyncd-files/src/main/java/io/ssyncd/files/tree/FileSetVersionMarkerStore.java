@@ -63,9 +63,9 @@ final class FileSetVersionMarkerStore {
 
   /**
    * Returns an ID of the mount that contains the file set's directory, or null if the directory is
-   * missing. The ID consists of the device number and, for each enclosing mount, the directory of
-   * the file system that is mounted there. The device number alone would not reveal that a bind
-   * mount now points to another directory on the same device.
+   * missing. The ID combines the device number with the source directory of each enclosing mount.
+   * It therefore changes even if a bind mount of /data/a is replaced by one of /data/b on the same
+   * device.
    */
   private @Nullable Object currentMountId() throws IOException {
     try {

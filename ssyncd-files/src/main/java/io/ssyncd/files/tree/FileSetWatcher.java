@@ -127,9 +127,9 @@ final class FileSetWatcher implements Closeable {
   }
 
   /**
-   * Returns whether edits may be published. Normally, no file may be open for writing or have
-   * changed within the {@code settle} time. These conditions no longer apply once the maximum
-   * publishing delay has expired.
+   * Returns whether local edits may be published now. Publishing waits until all writers have
+   * closed their files and nothing has changed for the {@code settle} time. The wait also ends when
+   * the maximum publishing delay expires.
    */
   boolean isPublishDelayOver() {
     processEvents();
@@ -166,9 +166,9 @@ final class FileSetWatcher implements Closeable {
   /**
    * Processes the pending inotify events while a directory scan is running.
    *
-   * <p>A timer limits how long changing or open files may delay publishing. Unlike {@link
-   * #processEvents}, this method never stops that timer, because the scan may still find a file
-   * that is open for writing.
+   * <p>Unlike {@link #processEvents}, this method leaves the timer for the maximum publishing delay
+   * running even if the directory seems quiet. The scan may still find a file that is open for
+   * writing, and the wait for that file must not start again from zero.
    */
   void processEventsDuringScan() {
     if (drainEvents()) {

@@ -276,10 +276,9 @@ final class JournaledVersionInstaller {
       Map<String, String> remote =
           RevertedLocalChanges.findRevertedDeletionsAndMetadataEdits(
               base, trees.incoming().byPath(), merged);
-      // "remote" holds the incoming deletions, owner changes and mode changes that the merge
-      // dropped in favour of local edits. Report them as conflicts. Skip files that a user deleted
-      // locally and then created again, because the new file is more recent than the incoming
-      // deletion.
+      // The merge dropped these incoming deletions, owner changes and mode changes in favour of
+      // local edits, so they are reported as conflicts. Leave out files that a local user deleted
+      // and then created again, because the new file supersedes the incoming deletion.
       remote.keySet().removeIf(history::wasDeleted);
       conflictCopies.recordRevertedDeletionsAndMetadataEdits(
           remote, Cause.EDITED_HERE, installedVersion, plan.version());

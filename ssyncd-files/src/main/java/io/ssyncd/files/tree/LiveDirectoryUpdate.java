@@ -302,18 +302,17 @@ final class LiveDirectoryUpdate {
       }
       return;
     }
-    if (!ThreeWayMerge.hasSameContent(
-        // The merge of the incoming version with the local edits kept this file's local content. Do
-        // not rewrite the file; set only its owner and mode.
-        entry, sent)) {
+    if (!ThreeWayMerge.hasSameContent(entry, sent)) {
+      // The merge of the incoming version with the local edits kept this file's local content. Do
+      // not rewrite the file; set only its owner and mode.
       tree.setFileOwnerAndMode(entry);
       return;
     }
     FileStat current = statOrNull(path);
     String source = version + "/" + path;
-    // Create the replacement file now if there is no usable staged file. Staging skips a file whose
-    // live copy is already up to date. A staged file is also unusable if it lacks a local change of
-    // owner or mode that the merge has kept.
+    // Write the replacement file now in two cases:
+    // - It was not staged, because the live file was up to date at staging time.
+    // - It was staged with the incoming owner and mode, but a local chown or chmod must be kept.
     if (!staged.isStaged(path) || !entry.equalsIgnoringTime(sent)) {
       staged.stageSingleEntryAtTemporaryPath(entry);
       source = VersionStagingDirectory.SINGLE_ENTRY_NAME;
@@ -370,10 +369,9 @@ final class LiveDirectoryUpdate {
   }
 
   /**
-   * Returns the cause to record for a conflict copy (the backup of an overwritten file). Normally
-   * this is the cause of the installation. During a rollback, the cause is {@code CONFLICT} instead
-   * if a user edited the file after the failed version was installed, because that edit was not
-   * part of the failed version.
+   * Returns why a file is being backed up as a conflict copy. Normally this is the reason for the
+   * whole installation, such as {@code ROLLED_BACK}. A rollback reports {@code CONFLICT} instead
+   * for a file that differs from the failed version, because that file holds a later local edit.
    */
   private Cause chooseConflictCopyCause(@Nullable TreeEntry found) {
     return plan.cause() == Cause.ROLLED_BACK

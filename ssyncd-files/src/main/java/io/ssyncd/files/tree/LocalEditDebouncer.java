@@ -103,9 +103,9 @@ final class LocalEditDebouncer {
   }
 
   /**
-   * Returns the time until the directory must be scanned even if no inotify event arrives. Such
-   * scans are needed while files keep changing. Publishing waits until those files are closed, but
-   * the watcher receives no event when a file is closed.
+   * Returns the time until the next scan that no inotify event triggers, or {@link Long#MAX_VALUE}
+   * if none is needed. One such scan is due when the maximum publishing delay expires. Others poll
+   * the files that were left unpublished, because the watcher gets no event when a file is closed.
    */
   long nanosUntilScanDue(long now) {
     if (holding) {

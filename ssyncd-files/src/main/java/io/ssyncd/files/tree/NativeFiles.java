@@ -78,8 +78,9 @@ final class NativeFiles {
   private NativeFiles() {}
 
   /**
-   * Returns whether any process has the file open for writing, in which case the kernel refuses a
-   * read lease. If leases are unavailable, logs one warning and returns false.
+   * Returns whether any process has the file open for writing. The test requests a read lease
+   * (F_SETLEASE), which the kernel refuses while the file has a writer. If leases are unavailable,
+   * logs one warning and returns false.
    */
   static boolean isBeingWritten(Path file) {
     int flags = OpenFlags.O_NOFOLLOW.intValue() | OpenFlags.O_NONBLOCK.intValue();

@@ -204,10 +204,9 @@ final class SimulatedPoundReceiveBuffer {
   }
 
   /**
-   * Returns the session key plus the garbage bytes that Pound would append if the key has no
-   * terminating NUL. Pound then reads past the key into the next heap block, which holds the
-   * backend address. The garbage is that block's malloc header (size and flag bits), up to the
-   * first zero byte.
+   * Returns the corrupted key that Pound stores if a session key has no terminating NUL. Pound
+   * reads past the key into the malloc header of the next heap block, which holds the backend
+   * address. The key thereby gains one or two bytes: that block's size and flag bits.
    */
   private static byte[] simulateReadPastUnterminatedKey(byte[] key, int backendAddressLength) {
     int block = Math.max(32, (backendAddressLength + 8 + 15) & ~15) | 5;

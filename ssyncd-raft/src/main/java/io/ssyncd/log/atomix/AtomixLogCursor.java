@@ -24,9 +24,9 @@ import org.jspecify.annotations.Nullable;
  * read on another thread could crash the process, because a memory-mapped segment may be unmapped
  * meanwhile.
  *
- * <p>After each read, the cursor peeks at the next entry. This moves Atomix's log reader out of a
- * segment that it has finished, and into the segment with the next entry. {@link RaftLogCompactor}
- * relies on the reader being there when it deletes old segments.
+ * <p>After each read, the cursor calls {@code hasNext()}, which moves Atomix's log reader out of a
+ * fully read segment. If the reader stayed there and compaction deleted the segment, later reads
+ * could fail; see {@link RaftLogCompactor}.
  */
 final class AtomixLogCursor implements LogCursor {
   /**

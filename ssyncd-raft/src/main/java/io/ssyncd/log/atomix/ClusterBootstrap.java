@@ -30,9 +30,9 @@ import org.slf4j.LoggerFactory;
  *       list and copies the log.
  * </ul>
  *
- * <p>In the second case, the cluster may already count this member as a voter. That means that this
- * member has lost its data directory. It then first waits for responses from enough other voters,
- * see {@link VotingRestrictionAfterLogLoss}.
+ * <p>If the cluster already counts this member as a voter, the member may have lost an earlier log.
+ * Before it joins, it waits until enough other voters have reported where their logs end. It votes
+ * normally only once it has caught up with them; see {@link VotingRestrictionAfterLogLoss}.
  *
  * <p>A member that is not listed, or gets no responses, keeps polling and never forms a cluster
  * alone. Runs on the thread of {@link RaftPeerProber}.

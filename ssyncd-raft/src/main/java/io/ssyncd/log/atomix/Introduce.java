@@ -8,8 +8,8 @@ import java.net.InetSocketAddress;
 import java.util.Optional;
 
 /**
- * Sends a join request, which asks a running member whether this host may join the cluster. A host
- * sends one if its Raft log is empty or outdated.
+ * Introduces this host to a cluster by sending a join request to a running member. A host sends
+ * this request if its Raft log is empty or outdated.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */

@@ -11,8 +11,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The response to a join request ({@link Introduction}). The encoding is big-endian and has these
- * fields:
+ * The response that a host receives after it has introduced itself with a join request ({@link
+ * Introduction}). The encoding is big-endian and has these fields:
  *
  * <ul>
  *   <li>the format version, which is 1 (1 byte)

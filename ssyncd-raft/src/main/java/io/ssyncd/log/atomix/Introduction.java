@@ -6,8 +6,8 @@ import io.ssyncd.log.atomix.codec.FieldWriter;
 import java.util.Optional;
 
 /**
- * A join request from a host that wants to become a member. The encoding is big-endian and has
- * these fields:
+ * The join request with which a host introduces itself to a cluster. The encoding is big-endian and
+ * has these fields:
  *
  * <ul>
  *   <li>the format version, which is 1 (1 byte)

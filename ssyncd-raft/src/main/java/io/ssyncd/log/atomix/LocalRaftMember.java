@@ -302,9 +302,9 @@ final class LocalRaftMember {
    * timeout. If this member is itself that leader, returns whether a quorum responded within that
    * time.
    *
-   * <p>When the leader changes, recent contact with the old leader indicates a planned leadership
-   * transfer. A failover happens only after contact is lost, because followers reject pre-votes
-   * while they are in contact with their leader.
+   * <p>After a leader change, this tells a planned transfer from a failover. Recent contact with
+   * the old leader indicates a transfer, because followers reject the pre-votes of a failover while
+   * they still hear from their leader.
    */
   private boolean hasRecentLeaderContact(String leader) {
     Duration window =

@@ -53,9 +53,10 @@ public final class LastContactTracker {
    * Records the commit index that the leader of a term has reported. A higher index counts as a new
    * commit, which shows that the leader has a quorum.
    *
-   * <p>The first report in a term is an exception, because the leader may have inherited that index
-   * from an earlier term. It counts only if {@code leaderCommittedInOwnTerm} is true. That flag
-   * lets a reconnected member report a quorum without waiting for another commit.
+   * <p>The first index reported in a term proves nothing by itself, because the leader may have
+   * inherited it from an earlier term. It counts as a new commit only if {@code
+   * leaderCommittedInOwnTerm} is true. With that flag, a member that has just reconnected can
+   * report a quorum without waiting for the next commit.
    *
    * @param leaderCommittedInOwnTerm whether the leader is known to have committed an entry in its
    *     own term
