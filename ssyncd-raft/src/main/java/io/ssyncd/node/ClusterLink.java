@@ -44,8 +44,9 @@ public interface ClusterLink {
   void publish(Bytes statusMessage);
 
   /**
-   * Returns, by member name, the latest status message that this service's instance on each other
-   * member sent with {@link #publish}. Members that have sent none are omitted.
+   * Returns the latest status message ("notice") from each other member, by member name. The same
+   * service on that member sent the message with {@link #publish}. Members that have sent none are
+   * omitted.
    */
   SortedMap<String, Bytes> notices();
 

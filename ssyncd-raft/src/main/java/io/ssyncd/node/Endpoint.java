@@ -15,9 +15,9 @@ import java.util.SortedMap;
 import java.util.function.Predicate;
 
 /**
- * The connection to one local Pound farm, or to this host's kernel tables or maps, through which
- * records are read and written. It provides the source that reads records and the sink that writes
- * them, which may share state.
+ * An endpoint is ssyncd's adapter for one local store of session records: a Pound farm, or this
+ * host's kernel tables or maps. It provides a source that reads the records and a sink that writes
+ * them. The source and the sink may share state.
  */
 public interface Endpoint extends HostRecords, AutoCloseable {
   /** Returns the source that reports record changes in the local proxy or kernel. */
@@ -71,8 +71,8 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Returns whether this endpoint converts and restores the records of a table or map that normally
-   * belongs to another type of endpoint. For example, after a farm is migrated from iptables to
+   * Returns whether this endpoint imports ("takes in") the records of another kind of kernel table,
+   * by converting them to its own format. For example, after a farm is migrated from iptables to
    * nftables, the nftables endpoint restores the farm's xt_recent records. Never blocks.
    *
    * @param other the table or map; if the result is true, a {@link WriteOrder} for this endpoint
@@ -83,9 +83,9 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Tells this endpoint which of its tables another endpoint on this host restores, so that it does
-   * not report them as missing. For example, after a farm is migrated to nftables, the nftables
-   * endpoint restores the farm's xt_recent tables. Called once after this endpoint is opened.
+   * Identifies the kernel tables that this endpoint must not report as missing, because another
+   * endpoint imports their records (see {@link #takesIn}). For example, a farm that was migrated to
+   * nftables no longer needs its xt_recent tables. Called once after this endpoint is opened.
    *
    * @param importedElsewhere tests whether another endpoint restores a table. It never blocks and
    *     may be called at any time.
@@ -107,16 +107,17 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Reports whether this endpoint could take over after a failover. The endpoint checks that its
-   * proxy responds, and that the required firewall rules, maps or tables exist on this host. The
-   * caller itself checks for pending writes, failed writes and rejected records.
+   * Reports whether the local proxy or kernel could serve clients after a failover. An
+   * implementation checks that the proxy responds, and that the required firewall rules, maps or
+   * tables exist. The caller itself checks for pending writes, failed writes and rejected records.
    *
    * <p>The node's thread calls this method about ten times a second, on leaders and followers. The
    * method must not block or iterate over the records. Its result must reflect a change on the host
    * within about two seconds.
    *
-   * <p>If the result is empty, a kernel endpoint counts as ready. A proxy endpoint then counts as
-   * ready while it is connected, sends session events, and accepts all replicated records.
+   * <p>An empty result selects the default rules. Kernel tables and maps count as ready. A proxy
+   * counts as ready while it is connected, sends session events, and accepts all replicated
+   * records.
    *
    * @param table the replicated records
    * @return the readiness, or empty if this endpoint has no readiness check
@@ -149,9 +150,10 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   default void compare(TableView table) {}
 
   /**
-   * Returns the enabled or disabled state that an operator has set for parts of the local proxy,
-   * such as backends. Only endpoints interpret the encoding. The result is sent to the other
-   * members, so that the next leader can apply the same state to its proxy. Never blocks.
+   * Returns the local proxy's maintenance state: which backends or other parts an operator has
+   * enabled or disabled. The bytes are opaque to the caller. They are passed to {@link
+   * #learnMaintenance} on the other members, so that the next leader can apply the same state to
+   * its proxy. Never blocks.
    *
    * @return empty if the state is unknown
    */

@@ -10,8 +10,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Opens the local endpoints for one record kind, and defines how its records are displayed. The
- * default methods suit a kind whose keys and values are text.
+ * Adds support for one kind of record, such as Pound sessions or xt_recent entries. The factory
+ * opens the {@link Endpoint} adapters that read and write such records on this host, and defines
+ * how the records are displayed. The default methods suit text keys and values.
  */
 public interface EndpointFactory {
   /** Returns the record kind for which this factory opens endpoints. */
@@ -26,8 +27,8 @@ public interface EndpointFactory {
   Endpoint open(Feed feed);
 
   /**
-   * Returns the configuration warnings for this record kind, which are reported when the
-   * configuration file is read. The method may access files.
+   * Returns warnings ("objections") about the settings for this kind of record. They are reported
+   * when the configuration file is read. The method may access files.
    */
   default List<Warning> objections() {
     return List.of();
@@ -53,9 +54,9 @@ public interface EndpointFactory {
   }
 
   /**
-   * Returns the programs that this factory's endpoints run and the files whose content they trust,
-   * as a map from configuration setting to path. The daemon warns if other users can modify these
-   * files.
+   * Returns the paths of the programs that ssyncd runs and the files that it trusts for this kind
+   * of record. Each key names the setting that holds the path. The daemon warns if other users can
+   * modify these files.
    */
   default Map<String, String> files() {
     return Map.of();

@@ -5,8 +5,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The status of standby sync, by which a follower continuously writes replicated records to its own
- * proxy and kernel.
+ * The status of a follower's continuous writes of replicated records to its own proxy and kernel
+ * (its "sinks"). This feature is called standby sync.
  *
  * @param cpuShare the fraction of one CPU core that the writes used in the last minute
  * @param cpuBound the configured limit for that fraction

@@ -138,9 +138,9 @@ public final class HostClock {
    * median of all members' clocks. The result is rounded to whole seconds, and is zero while the
    * clocks agree within {@link #LEAST_JUMP}.
    *
-   * <p>If no other member's clock is known, only backward steps of this host's clock count. The
-   * result is then the negative of their total size (see {@link #behindMillis}), or zero without
-   * such steps.
+   * <p>If no other member's clock is known, the result is the negative of {@link #behindMillis}.
+   * For example, it is -5000 after this host's clock was set back by 5 s, and zero after the clock
+   * was only set forward.
    */
   public synchronized long aheadOfClusterTimeMillis() {
     long unused = millis();

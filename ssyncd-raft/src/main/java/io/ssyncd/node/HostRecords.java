@@ -20,25 +20,25 @@ public interface HostRecords {
   HostRecords NONE = new HostRecords() {};
 
   /**
-   * Translates a replicated key into the key that the local proxy or kernel uses. Returns empty if
-   * there is no local equivalent.
+   * Translates a replicated key into the key that the proxy or kernel uses on this host ("here").
+   * Returns empty if there is no local equivalent.
    */
   default Optional<SessionKey> here(SessionKey replicated) {
     return Optional.empty();
   }
 
   /**
-   * Translates a replicated record into its form in the local proxy or kernel. Returns empty if
-   * there is no local equivalent.
+   * Translates a replicated record into the form that the proxy or kernel uses on this host
+   * ("here"). Returns empty if there is no local equivalent.
    */
   default Optional<SessionRecord> here(SessionRecord replicated) {
     return Optional.empty();
   }
 
   /**
-   * Translates a key from the local proxy or kernel into the form that the cluster replicates. This
-   * is the reverse of {@link #here(SessionKey)}. Returns empty if this host knows no translation
-   * for the key, or the key needs none.
+   * Translates a key from the local proxy or kernel into the form that is kept in the replicated
+   * state. This is the reverse of {@link #here(SessionKey)}. Returns empty if this host knows no
+   * translation for the key, or the key needs none.
    *
    * <p>For example, Pound identifies a service by its position in the configuration file. This
    * method replaces the position with a label, which does not depend on the order of the services.
@@ -49,8 +49,9 @@ public interface HostRecords {
   }
 
   /**
-   * Translates a record from the local proxy or kernel into the form that the cluster replicates.
-   * Returns empty if this host knows no translation for the record, or the record needs none.
+   * Translates a record from the local proxy or kernel into the form that is kept in the replicated
+   * state. Returns empty if this host knows no translation for the record, or the record needs
+   * none.
    */
   default Optional<SessionRecord> kept(SessionRecord local) {
     return Optional.empty();

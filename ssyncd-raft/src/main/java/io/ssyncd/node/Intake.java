@@ -30,9 +30,9 @@ public interface Intake {
   }
 
   /**
-   * Reports that the local proxy was restarted and has lost its sessions. The node then stops
-   * reading changes from the proxy, writes the replicated records to the new proxy process, and
-   * resumes reading.
+   * Reports that the local proxy process was replaced by a restart and has lost its sessions. In
+   * response, the node stops reading changes from the proxy, writes the replicated records to the
+   * new process, and resumes reading.
    */
   void replaced();
 }

@@ -119,9 +119,9 @@ public record NodeConfig(
   }
 
   /**
-   * The settings of standby sync, by which a follower continuously writes replicated records to its
-   * own proxy and kernel. Without standby sync, records are written only when the member becomes
-   * the leader.
+   * The settings that control whether a follower continuously writes ("materialises") replicated
+   * records to its own proxy and kernel. This feature is called standby sync. Without it, records
+   * are written only when the member becomes the leader.
    *
    * @param kinds the record kinds with standby sync
    * @param exceptions overrides {@code kinds} for individual farms or groups of tables or maps;
@@ -217,8 +217,8 @@ public record NodeConfig(
     }
 
     /**
-     * Returns whether ssyncd moves the VIP to the leader by raising the leader's VRRP priority
-     * through keepalived's track file. Otherwise the VIP stays where keepalived placed it.
+     * Returns whether the leader draws the VIP to its own host, by raising its VRRP priority
+     * through keepalived's track file. If false, the VIP stays where keepalived placed it.
      */
     public boolean drawsAddress() {
       return trackFile.isPresent() && !following.leadership();
@@ -249,7 +249,8 @@ public record NodeConfig(
   }
 
   /**
-   * The settings that keep Raft leadership and the VIP on the same host. There are two modes:
+   * The settings that keep Raft leadership and the VIP on the same host, by making one follow the
+   * other. There are two modes:
    *
    * <ul>
    *   <li>Leadership follows the VIP: the VIP holder requests leadership.
@@ -276,8 +277,8 @@ public record NodeConfig(
   }
 
   /**
-   * Specifies what a member that is not ready to serve tells keepalived through the track file. The
-   * member either refuses the VIP, or stays at its low VRRP priority and can still receive the VIP.
+   * Selects how strictly the VIP is gated on a member's readiness to serve. Through keepalived's
+   * track file, an unready member either refuses the VIP or only keeps its low VRRP priority.
    */
   public enum Gate {
     /**

@@ -56,7 +56,7 @@ public record NodeStatus(
     List<Warning> warnings,
     List<String> awaited) {
 
-  /** Creates a status with an empty list of members that may still run an older release. */
+  /** Creates a status in which no member blocks a cluster upgrade: {@link #awaited} is empty. */
   public NodeStatus(
       String node,
       String role,

@@ -58,10 +58,10 @@ public enum Reason {
   TYPE_DIFFERS;
 
   /**
-   * Returns whether the record was skipped because of a problem on this host, so that a correctly
-   * configured host could write it. Returns false if no host could write it. That is the case if
-   * its listener, service or backend was removed, its backend is disabled, it has expired, or Pound
-   * cannot accept its key.
+   * Returns whether the record was skipped because of a problem on this host, such as a full kernel
+   * table. Returns false if a correctly configured host would skip the record too. That applies to
+   * an expired record, an oversized key, a disabled backend, and a removed listener, service or
+   * backend.
    */
   public boolean isFaultOfHost() {
     return switch (this) {

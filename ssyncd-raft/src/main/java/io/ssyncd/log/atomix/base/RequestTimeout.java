@@ -3,8 +3,8 @@ package io.ssyncd.log.atomix.base;
 import java.time.Duration;
 
 /**
- * The timeout of a Raft request to another member, after which that member counts as failed.
- * Atomix's own timeout of up to 5 s is too long for a fast failover.
+ * Computes how long this member waits for another member to respond to a Raft request. Atomix's own
+ * timeout of up to 5 s would detect a failed member too slowly for a fast failover.
  */
 public final class RequestTimeout {
   private static final Duration MINIMUM = Duration.ofSeconds(1);

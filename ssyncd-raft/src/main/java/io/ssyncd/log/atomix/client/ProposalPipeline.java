@@ -332,9 +332,9 @@ public final class ProposalPipeline {
   }
 
   /**
-   * Fails the current operation. An operation that was already sent could still be applied, even
-   * after later operations. To prevent that reordering, this method then also schedules the Raft
-   * client session to be closed.
+   * Fails the current operation. If the operation was already sent, this method also schedules the
+   * Raft client session to be closed. With the session open, the cluster could still apply the
+   * failed operation after newer ones.
    */
   private void failCurrentOperation(PendingOperation operation, String reason) {
     current = null;

@@ -6,9 +6,9 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 
 /**
- * Stores the highest log index that this member has acknowledged. A shorter log at startup proves
- * that the disk lost acknowledged entries. Atomix would not notice, and two such members out of
- * three could lose committed entries.
+ * Stores the highest log index that this member has acknowledged. If the log ends before that index
+ * at startup, the disk has lost acknowledged entries. Atomix does not detect such a loss. If two of
+ * three members lost the same committed entry, they could elect a leader that lacks it.
  *
  * <p>The index is raised after each log sync and before the response is sent. It is lowered before
  * the log is truncated. With {@link io.ssyncd.log.Durability#OS}, it is written periodically

@@ -119,8 +119,7 @@ public final class SegmentPreallocator implements AutoCloseable {
     segmentBytes = opened.size();
     position = endOffset;
     zeroedTo = endOffset;
-    // Sync the directory now, so that the segment file survives a power failure. The regular log
-    // sync would skip the directory if this segment reuses the name of a deleted one.
+    // Sync the directory, so that a newly created segment file survives a power failure.
     SegmentFiles.syncDirectory(directory);
   }
 

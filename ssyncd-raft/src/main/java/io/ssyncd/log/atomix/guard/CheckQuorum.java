@@ -24,8 +24,8 @@ public final class CheckQuorum {
   private static final Logger log = LoggerFactory.getLogger(CheckQuorum.class);
 
   /**
-   * The number of request timeouts that may pass without a response from a quorum before the leader
-   * steps down. The value matches Atomix's own limit of three failed requests.
+   * The leader steps down when no quorum has responded for this multiple of the request timeout.
+   * The value matches Atomix's own limit of three failed requests.
    */
   private static final int REQUEST_TIMEOUTS = 3;
 

@@ -6,15 +6,16 @@ import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
 import java.util.List;
 
 /**
- * Trims an append request, so that it has no entries from before the start of this follower's log.
- * Thread-safe.
+ * Removes the entries from an append request that precede the start of this follower's compacted
+ * log (Raft paper, section 7). Thread-safe.
  *
- * <p>If this follower reports an empty log, the leader resends its log from the start. The leader's
- * log may start at a lower index than the follower's. Atomix would store the extra entries under
- * wrong indexes, or compare them with the wrong entries and reject every append.
+ * <p>A leader sometimes resends its whole log, because the follower reported an empty log to obtain
+ * a snapshot. Members compact independently, so the leader's log may start at index 100 and the
+ * follower's at 150. Atomix would store entries 100 to 149 under wrong indexes, which breaks log
+ * matching (section 5.3), or compare them with the wrong entries and reject every append.
  *
- * <p>Skipping the extra entries is safe, because {@link FollowerLogGapDetector} ensures that they
- * are already applied or covered by a snapshot.
+ * <p>Skipping those entries is safe, because {@link FollowerLogGapDetector} ensures that they are
+ * already applied or covered by a snapshot.
  */
 final class CompactedEntrySkipper {
   private final RaftContext server;

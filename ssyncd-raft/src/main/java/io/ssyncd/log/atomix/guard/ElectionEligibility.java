@@ -168,8 +168,8 @@ public final class ElectionEligibility {
   }
 
   /**
-   * Makes this member step down if it is a leader or candidate and another leader's request has a
-   * current or newer term (Raft paper, section 5.1).
+   * Makes a leader or candidate step down when it receives a request from another leader, unless
+   * the request's term is older than its own (Raft paper, section 5.1).
    *
    * <p>Atomix omits this step for configure and snapshot requests. A former leader would then adopt
    * the newer term and keep acting as a leader.

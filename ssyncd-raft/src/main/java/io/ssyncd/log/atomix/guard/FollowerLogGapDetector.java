@@ -29,9 +29,9 @@ final class FollowerLogGapDetector {
    * entries up to the request's prevLogIndex.
    */
   boolean lacksEntriesPreceding(AppendRequest request) {
-    // A gap is possible only if prevLogTerm is 0 and prevLogIndex is not. The leader sends such a
-    // request if compaction has deleted its entry at prevLogIndex. Without that entry's term, the
-    // follower cannot run Raft's log matching check.
+    // Raft's log matching check normally prevents gaps, but it needs prevLogTerm. A leader that has
+    // compacted away its entry at prevLogIndex sends a prevLogTerm of 0, so only such requests need
+    // a check here. If prevLogIndex is 0, there are no earlier entries to miss.
     if (request.prevLogTerm() != 0 || request.prevLogIndex() == 0) {
       return false;
     }

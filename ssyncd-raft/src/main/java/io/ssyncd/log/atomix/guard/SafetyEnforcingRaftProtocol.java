@@ -59,8 +59,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol {
   /**
-   * The error message with which Atomix's own membership change requests from other hosts are
-   * rejected. Only ssyncd's {@link RaftConfigurationReconciler} may change the Raft configuration.
+   * The error message for a host that tries to change the membership directly through Atomix's
+   * protocol. Only ssyncd's {@link RaftConfigurationReconciler} may change the Raft configuration.
    */
   private static final String MEMBERSHIP_CHANGE_REFUSAL =
       "the Raft request to change the membership was refused; use `ssyncdctl member add` or"

@@ -33,9 +33,12 @@ final class SuccessorCatchUpWaiter {
   }
 
   /**
-   * Completes with true once the successor has all entries that the leader had at this call, or
-   * immediately if this member is not the leader. Completes with false after a timeout. May be
+   * Waits for the successor to replicate the leader's log up to its current last entry. May be
    * called from any thread.
+   *
+   * @return a future that completes with true when the successor has caught up, or with false after
+   *     a timeout. It also completes with true if there is nothing to wait for, because this member
+   *     is not the leader or the successor is unknown.
    */
   CompletableFuture<Boolean> awaitCatchUp(MemberId successor) {
     CompletableFuture<Boolean> caughtUp = new CompletableFuture<>();

@@ -193,11 +193,11 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     if (!handshakeResponse.isAccepted()) {
-      // With a shared key, trust a rejection's code only if the peer has proved that it has the
-      // key. Otherwise an attacker could claim that this cluster no longer exists, and ssyncd would
-      // advise the operator to empty the data directory. Before authentication, a real member
-      // rejects a connection for only two reasons: the keys differ, or this host's address is not
-      // allowed. Both are still reported below.
+      // If a shared key is configured, distrust the rejection code until the peer has proved that
+      // it has the key. A forged "cluster no longer exists" code would make ssyncd advise the
+      // operator to empty the data directory. Report an unauthenticated rejection only as "address
+      // not allowed" or as a generic rejection, such as for a wrong key. A real member sends no
+      // other rejection before authentication.
       boolean authenticated = exchange == null || exchange.isPeerAuthenticated();
       HandshakeResponse untrustedResponse =
           handshakeResponse.isRejectedAsNonMember()

@@ -106,9 +106,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
                   if (handshakeAbandoned) {
                     NettyChannels.close(context);
                   } else if (tls != null && certifiedName == null) {
-                    // The TLS handshake timed out. Closing the channel will trigger a TLS error.
-                    // Report the timeout as the TLS failure, so that this second error is not
-                    // logged too.
+                    // The TLS handshake timed out. Report the timeout as a TLS failure, which
+                    // suppresses a second warning for the TLS error that closing the channel
+                    // causes.
                     closeAfterTlsFailure(
                         context, TlsFailure.timeoutMessage(HANDSHAKE_TIMEOUT_MILLIS));
                   } else if (peerName == null) {

@@ -47,8 +47,8 @@ final class OutboundConnection {
   private static final long DRAIN_MILLIS = 5000;
 
   /**
-   * The maximum number of distinct handshake failure reasons that are logged until a connection
-   * succeeds.
+   * Limits the warnings about failed handshakes with this peer. Each distinct reason is logged
+   * once, up to this many reasons. A successful connection resets the count.
    */
   private static final int MAX_DISTINCT_WARNINGS = 8;
 

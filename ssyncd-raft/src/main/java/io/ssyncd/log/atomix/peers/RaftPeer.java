@@ -63,16 +63,16 @@ public final class RaftPeer {
   }
 
   /**
-   * Returns whether the peer responds to this member's probes, while the peer's own probes do not
-   * arrive.
+   * Returns whether only the direction from the peer to this member is blocked: the peer responds
+   * to this member's probes, but its own probes do not arrive.
    */
   synchronized boolean isBlockedOnlyFromPeer() {
     return responses.isOnlyWorkingDirection(requests, System.nanoTime());
   }
 
   /**
-   * Returns whether the peer's probes arrive, while the peer does not respond to this member's
-   * probes.
+   * Returns whether only the direction from this member to the peer is blocked: the peer's probes
+   * arrive, but this member's probes get no response.
    */
   public synchronized boolean isBlockedOnlyTowardsPeer() {
     return requests.isOnlyWorkingDirection(responses, System.nanoTime());

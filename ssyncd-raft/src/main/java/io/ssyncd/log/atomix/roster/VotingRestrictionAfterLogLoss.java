@@ -48,9 +48,9 @@ public final class VotingRestrictionAfterLogLoss {
   }
 
   /**
-   * Returns whether this member may stand for election. A member that lost its log may not, until
-   * its log reaches the catch-up target. Once the target is reached, this method deletes the file
-   * that stores it.
+   * Returns whether this member may stand for election. A member that lost its log must first catch
+   * up to the last entry that the other voters reported. Once it has, this method lifts the
+   * restriction and deletes the file that records it.
    */
   public boolean mayStandForElection(LastEntry ownLastEntry) {
     LastEntry target = catchUpTarget;

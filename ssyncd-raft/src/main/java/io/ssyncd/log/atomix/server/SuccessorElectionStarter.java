@@ -24,11 +24,11 @@ import org.jspecify.annotations.Nullable;
  * Attempts are retried until the timeout, or until a third member is elected after the leader
  * stepped down.
  *
- * <p>Atomix's own takeover method, {@code anoint}, is not used, because it starts an election at
- * once if no leader is known. The candidate can then depose a newly elected leader, but lose the
- * election because it lacks that leader's first entry. A witness may win instead. A witness never
- * serves clients, so it starts another transfer. If the witness is slow, this cycle can repeat
- * forever.
+ * <p>Atomix's own takeover method, {@code anoint}, is not used, because it can cause endless
+ * elections. If no leader is known, {@code anoint} starts an election at once. The candidate can
+ * depose a newly elected leader and still lose, because it lacks that leader's first entry. The
+ * winner may be a witness (a member that never serves clients), which must transfer leadership
+ * again. With a slow witness, each transfer can fail in the same way.
  */
 public final class SuccessorElectionStarter {
   private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(5);

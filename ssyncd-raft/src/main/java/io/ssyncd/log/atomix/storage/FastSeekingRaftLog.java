@@ -51,9 +51,8 @@ public final class FastSeekingRaftLog extends RaftLog {
     SegmentedJournalReader<RaftLogEntry> reader = journal.openReader(segmentStart);
     if (index > reader.getNextIndex()) {
       // Jump to the requested entry instead of decoding all earlier entries of the segment.
-      // Atomix's reader wraps a private reader for the current segment, whose reset method looks up
-      // the entry's file offset. Atomix uses that lookup only to move backwards, so call the
-      // private reader through reflection.
+      // Atomix's public reader can jump only backwards. Its private per-segment reader can jump to
+      // any entry's file offset, so call that reader through reflection.
       ((JournalReader<?>) readPrivateField(SegmentedJournalReader.class, "currentReader", reader))
           .reset(index);
     }

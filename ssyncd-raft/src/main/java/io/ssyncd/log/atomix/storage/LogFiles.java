@@ -136,10 +136,9 @@ public final class LogFiles {
         .withStorageLevel(StorageLevel.MAPPED)
         .withMaxSegmentSize(segmentBytes)
         .withMaxEntrySize(MAX_ENTRY_BYTES)
-        // Suppress Atomix's automatic snapshots, because ssyncd takes the snapshots itself. Dynamic
-        // compaction makes Atomix skip its snapshots under high load, and ServerContext always
-        // reports high load for that purpose. Atomix still takes a snapshot if the disk is almost
-        // full.
+        // Suppress Atomix's automatic snapshots, because ssyncd takes its own. With "dynamic
+        // compaction", Atomix skips snapshots under high load, and ssyncd's ServerContext always
+        // pretends that the load is high. Atomix still takes a snapshot if the disk is almost full.
         .withDynamicCompaction(true)
         .withFreeDiskBuffer(MINIMAL_FREE_RATIO)
         .withFreeMemoryBuffer(MINIMAL_FREE_RATIO)

@@ -128,8 +128,8 @@ public final class SnapshotTaker {
   /**
    * Requests a snapshot regardless of the log's size.
    *
-   * @param appendNoOp appends an entry, which an idle log needs before the snapshot can be
-   *     finalised
+   * @param appendNoOp appends a no-op log entry. A written snapshot waits for one more entry to be
+   *     applied before it is finalised, and an idle cluster would produce none.
    * @return completes when a snapshot started after this call is finalised and the log is
    *     compacted; fails with {@link LogUnavailableException} if the log closes first
    */
@@ -196,9 +196,9 @@ public final class SnapshotTaker {
     long index = context.getLastApplied();
     Snapshot current = context.getSnapshotStore().getCurrentSnapshot();
     if (current != null && index <= current.index()) {
-      // Skip the snapshot, because the current snapshot already covers the last applied index. A
-      // new snapshot could even hold older state, because Atomix loads a snapshot from the leader
-      // into the state machine only when it applies the next entry.
+      // Skip the snapshot, because the current one already covers the last applied index. Taking
+      // another could even save outdated state: if the current snapshot came from the leader,
+      // Atomix does not load it into the state machine until the next entry is applied.
       executeUnlessStopped(this::completeRequestsWithoutNewSnapshot, context.getThreadContext());
       return;
     }
